@@ -52,7 +52,8 @@ type cluster struct {
 	t       *testing.T
 	release string
 	epmd    *beam.EPMD
-	sockets string // a folder for Unix sockets, and the XDG_RUNTIME_DIR of programs
+	sockets string     // a folder for Unix sockets, and the XDG_RUNTIME_DIR of programs
+	asks    *node.Node // for ask; nil before
 }
 
 // eachRelease runs a scenario against each Erlang release, beside other tests.

@@ -55,9 +55,10 @@ var sicknesses = []sickness{
 	{"web1", `P = spawn(timer, sleep, [infinity]), register('Elixir.Shop.Orders', P), [P ! x || _ <- lists:seq(1, 20000)]`,
 		"20,000 messages on web1 wait for Shop.Orders"},
 	{"web1", `spawn(fun() ->
+			register('Elixir.Shop.Sessions', self()),
 			T = ets:new(sessions, [public]),
 			[begin ets:insert(T, {N, lists:seq(1, 50000)}), timer:sleep(20) end || N <- lists:seq(1, 2500)], timer:sleep(infinity)
-		end)`, "ETS tables of web1 grow by "},
+		end)`, "a second; the largest is sessions, which belongs to Shop.Sessions"},
 	{"web1", `Forms = [{attribute, 1, module, shop}, {attribute, 1, export, [{start, 2}, {stop, 1}]},
 			{function, 1, start, 2, [{clause, 1, [{var, 1, '_'}, {var, 1, '_'}], [], [{tuple, 1, [{atom, 1, ok},
 				{call, 1, {atom, 1, spawn_link}, [{atom, 1, timer}, {atom, 1, sleep}, {cons, 1, {integer, 1, 100}, {nil, 1}}]}]}]}]},
@@ -297,7 +298,10 @@ func (c *cluster) healthy(kind, name string) {
 
 // ask returns what the nodes of a cluster answer.
 func (c *cluster) ask(name string) health.Cluster {
-	s := survey.New(survey.Config{Node: c.goNode("look", quietly), Seed: name + "@127.0.0.1"})
+	if c.asks == nil {
+		c.asks = c.goNode("look", quietly, func(cfg *node.Config) { cfg.Hidden = true })
+	}
+	s := survey.New(survey.Config{Node: c.asks, Seed: name + "@127.0.0.1"})
 	s.Examine(c.t.Context())
 	found, _, _ := s.Cluster()
 	return found

@@ -6,6 +6,8 @@
 //	GET /readyz           200 if there are enough members and the node isn't leaving, otherwise 503 with the reason
 //	GET /metrics          metrics for Prometheus
 //	GET /members          members, missing nodes and gaps in the mesh, as JSON
+//	GET /history          CPU, memory and longest mailbox of each node in the last hour, as JSON
+//	GET /inside/{node}    its largest and busiest processes, tables and queues, as JSON; it is asked every 10 s at most
 //	GET /events           a stream of server-sent events; to resume it, send Last-Event-ID or since=ID
 //	DELETE /gone/{node}   dismisses a node that has gone for good; only for users of this host
 //	GET /explain/{node}   why a node is connected or not, as JSON, or as text with format=text
@@ -26,5 +28,6 @@
 // events, and then the latest state of each node.
 //
 // There is no authentication and no TLS. Everyone who can reach the Server sees the names, addresses and errors of
-// nodes. Listen on the loopback interface or a unix socket, or use a reverse proxy.
+// nodes, and the names of their processes, tables and queues. Listen on the loopback interface or a unix socket, or use
+// a reverse proxy.
 package admin

@@ -239,6 +239,10 @@ func (m *metrics) collectNodes(ch chan<- prometheus.Metric) {
 		}
 		node := []string{"node", n.Name}
 		gauge(ch, "node_memory_bytes", "Memory that the node uses, by its own account.", f.Memory, node...)
+		for part, bytes := range f.Parts {
+			gauge(ch, "node_memory_part_bytes", "Memory of an Erlang node for processes, binaries or ets.", bytes,
+				"node", n.Name, "part", part)
+		}
 		gauge(ch, "node_processes", "Processes of the node.", f.Processes, node...)
 		gauge(ch, "node_run_queue", "Processes of the node that wait for a scheduler.", f.Waiting, node...)
 		gauge(ch, "node_longest_mailbox_messages", "Messages in the longest mailbox of the node.", f.Mailbox, node...)

@@ -2,12 +2,18 @@ package admin
 
 import (
 	"bytes"
+	"context"
 	"embed"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"html/template"
 	"net/http"
 	"net/netip"
 	"time"
+
+	"gonode/internal/health"
+	"gonode/internal/survey"
 )
 
 // pageFiles has the page that shows the cluster. Its HTML lists the members for browsers without JavaScript.
@@ -26,19 +32,57 @@ var pageTemplate = template.Must(template.New("index.html").Funcs(template.FuncM
 	"since":     func(t time.Time) string { return time.Since(t).Round(time.Second).String() },
 }).ParseFS(pageFiles, "page/index.html"))
 
-// View serves only the page, for a cluster that list describes.
-func View(list func() Members) http.Handler {
-	return ViewWith(list, func(string) bool { return false })
+// Source answers what the page asks besides the members.
+type Source interface {
+	// Dismiss forgets a node that has gone for good. It reports whether there was one.
+	Dismiss(node string) bool
+
+	// Trends returns the figures of the last hour.
+	Trends() health.Trends
+
+	// Inside returns the largest and busiest processes of a node.
+	Inside(ctx context.Context, node string) (health.Inside, error)
 }
 
-// ViewWith is like View. The page can call dismiss for a node that has gone for good, which reports whether it has.
-func ViewWith(list func() Members, dismiss func(node string) bool) http.Handler {
+// View serves only the page, for a cluster that list describes.
+func View(list func() Members) http.Handler { return ViewWith(list, nil) }
+
+// ViewWith is like View. The page also shows what source tells, unless that is nil.
+func ViewWith(list func() Members, source Source) http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("DELETE /gone/{node}", dismissal(dismiss))
 	mux.HandleFunc("GET /{$}", bounded(func(w http.ResponseWriter, _ *http.Request) { writePage(w, list()) }))
 	mux.HandleFunc("GET /members", bounded(func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, list()) }))
 	mux.HandleFunc("GET /page/{file}", pageFile)
+	if source != nil {
+		mux.HandleFunc("GET /history", history(source))
+		mux.HandleFunc("GET /inside/{node}", inside(source))
+		mux.HandleFunc("DELETE /gone/{node}", dismissal(source.Dismiss))
+	}
 	return guarded(mux)
+}
+
+// history serves the figures of the last hour. They are many, so they aren't indented.
+func history(source Source) http.HandlerFunc {
+	return bounded(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(source.Trends()) // the client may have gone
+	})
+}
+
+// inside serves the largest and busiest processes of a node.
+func inside(source Source) http.HandlerFunc {
+	return bounded(func(w http.ResponseWriter, r *http.Request) {
+		ctx := context.WithoutCancel(r.Context()) // other clients get the same answer
+		found, err := source.Inside(ctx, r.PathValue("node"))
+		switch {
+		case errors.Is(err, survey.ErrNoMember):
+			writeText(w, http.StatusNotFound, err.Error()+"\n")
+		case err != nil:
+			writeText(w, http.StatusBadGateway, err.Error()+"\n")
+		default:
+			writeJSON(w, found)
+		}
+	})
 }
 
 // page serves the page that shows the cluster.

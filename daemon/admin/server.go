@@ -106,7 +106,7 @@ func New(n *node.Node, cfg Config) *Server {
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.metrics = newMetrics(s)
-	s.survey = survey.New(survey.Config{Node: n, Always: true, Done: s.report})
+	s.survey = survey.New(survey.Config{Node: n, Done: s.report})
 	s.pinger = newPinger(n, cfg.PingInterval, s.metrics, s.survey.Wake)
 	s.handler = s.routes()
 	return s
@@ -119,6 +119,8 @@ func (s *Server) routes() http.Handler {
 		"/readyz":         s.readyz,
 		"/metrics":        bounded(s.metrics.handler.ServeHTTP),
 		"/members":        bounded(s.members),
+		"/history":        history(s.survey),
+		"/inside/{node}":  inside(s.survey),
 		"/events":         s.events,
 		"/explain/{node}": s.explain,
 		"/{$}":            bounded(s.page),

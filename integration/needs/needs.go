@@ -83,7 +83,7 @@ func Faketime(t TB) { t.Helper(); need(t, "faketime") }
 // Hosts is for tests that run several hosts in network namespaces, which takes root and iproute2.
 func Hosts(t TB) { t.Helper(); need(t, "hosts") }
 
-// Memory is for a test that sends gigabytes to a program with little memory.
+// Memory is for tests that send or keep gigabytes.
 func Memory(t TB) { t.Helper(); need(t, "memory") }
 
 // Systemd is for tests that run systemd-analyze.

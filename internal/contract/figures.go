@@ -43,13 +43,15 @@ type Top struct {
 	Services  []Calls // with calls that wait
 }
 
-// Process is a process of a Go node. Its memory is the size of its messages.
+// Process is a process of a node. On a Go node, its memory is the size of its messages, and its reductions are the
+// messages and calls that it has received.
 type Process struct {
 	PID        string `etf:"pid"`
 	Name       string
 	Initial    string
 	Current    string
-	Reductions int64 // the messages and calls that it has received during the sample
+	Reductions int64 // during the sample
 	Memory     int64
+	Binary     int64 // its share of the large binaries that it keeps
 	Messages   int64 // messages and calls that wait
 }

@@ -48,6 +48,9 @@ type Node struct {
 
 	Pulses []Pulse `json:"pulses,omitempty"` // the latest last
 	Look   *Look   `json:"look,omitempty"`   // nil before the first one
+
+	Inside   *Inside    `json:"inside,omitempty"`   // nil unless somebody has asked, or its memory has grown
+	Restarts []Restarts `json:"restarts,omitempty"` // the latest last
 }
 
 // Pulse is the answer to the questions that cost nothing.
@@ -64,9 +67,11 @@ type Pulse struct {
 	Processes  Usage `json:"processes"`
 	Ports      Usage `json:"ports"`
 	Schedulers int64 `json:"schedulers"`
-	Waiting    int64 `json:"waiting"` // processes and ports that wait for a scheduler
-	Memory     int64 `json:"memory"`  // in bytes
-	Tables     int64 `json:"tables"`  // memory of ETS tables, in bytes
+	Waiting    int64 `json:"waiting"`  // processes and ports that wait for a scheduler
+	Memory     int64 `json:"memory"`   // in bytes
+	Tables     int64 `json:"tables"`   // the part of Memory for ETS tables
+	Binaries   int64 `json:"binaries"` // the part for large binaries
+	Heaps      int64 `json:"heaps"`    // the part for processes, with their messages
 
 	Services []contract.Calls `json:"services,omitempty"` // of a Go node, with calls that wait
 }
@@ -91,7 +96,7 @@ type Look struct {
 	Drained      bool          `json:"drained,omitempty"`      // RabbitMQ is in maintenance mode
 	Mailboxes    []Mailbox     `json:"mailboxes,omitempty"`    // the longest first
 	Links        []Link        `json:"links,omitempty"`        // the full connections
-	Table        Table         `json:"table"`                  // the largest ETS table
+	SlowDisk     *Mailbox      `json:"slow_disk,omitempty"`    // a process whose operation on a file takes seconds
 	Container    Usage         `json:"container"`              // memory, in bytes
 	CPUs         float64       `json:"cpus,omitempty"`         // that its container may use; 0 if there is no limit
 	Free         int64         `json:"free,omitempty"`         // memory that is left, in bytes; 0 if unknown
@@ -122,12 +127,6 @@ type Application struct {
 type Link struct {
 	Node    string `json:"node"`
 	Waiting int64  `json:"waiting"` // processes that wait to send
-}
-
-// Table is an ETS table.
-type Table struct {
-	Name  string `json:"name,omitempty"`
-	Bytes int64  `json:"bytes,omitempty"`
 }
 
 // latest returns the latest pulse that was answered, and whether there is one.

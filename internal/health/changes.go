@@ -16,6 +16,8 @@ type Figures struct {
 	Started   time.Time `json:"started"`
 	Version   string    `json:"version,omitempty"` // of the product that runs there, with its name
 
+	Parts map[string]int64 `json:"memory_parts,omitempty"` // of the memory of an Erlang node: processes, binaries, ets
+
 	CPUTime time.Duration `json:"-"` // since it started
 }
 
@@ -26,21 +28,38 @@ func (n *Node) Figures() *Figures {
 		return nil
 	}
 	f := &Figures{
+		CPU:       cpuUsage(n.Pulses[0], last),
 		Memory:    last.Memory,
+		Mailbox:   n.longestMailbox(),
 		Waiting:   last.Waiting,
 		Processes: last.Processes.Used,
 		Started:   last.Started.Truncate(time.Second),
 		Version:   n.product(),
 		CPUTime:   last.CPU,
 	}
-	if n.Look != nil && len(n.Look.Mailboxes) > 0 {
-		f.Mailbox = n.Look.Mailboxes[0].Messages
-	}
-	if first := n.Pulses[0]; last.CPU > 0 && first.CPU > 0 && last.At.After(first.At) {
-		busy := 100 * float64(last.CPU-first.CPU) / float64(last.At.Sub(first.At)) / float64(max(last.Schedulers, 1))
-		f.CPU = &busy
+	if last.Heaps > 0 {
+		f.Parts = map[string]int64{"processes": last.Heaps, "binaries": last.Binaries, "ets": last.Tables}
 	}
 	return f
+}
+
+// cpuUsage returns the CPU time that a node has used between two pulses, in percent of all schedulers, or nil.
+func cpuUsage(first, last Pulse) *float64 {
+	if first.CPU == 0 || last.CPU < first.CPU || !last.At.After(first.At) {
+		return nil
+	}
+	return new(100 * float64(last.CPU-first.CPU) / float64(last.At.Sub(first.At)) / float64(max(last.Schedulers, 1)))
+}
+
+// longestMailbox returns the number of messages that wait for a process of an Erlang node, or calls for a service.
+func (n *Node) longestMailbox() int64 {
+	if last, _ := n.latest(); len(last.Services) > 0 {
+		return last.Services[0].Waiting
+	}
+	if n.Look == nil || len(n.Look.Mailboxes) == 0 {
+		return 0
+	}
+	return n.Look.Mailboxes[0].Messages
 }
 
 // product returns the name and the version of what people know the node by.

@@ -62,7 +62,8 @@ func Checked(c Cluster) string {
 // areas names what the rules have looked at.
 func areas(c Cluster) string {
 	checked := []string{
-		"limits", "memory", "load", "mailboxes", "connections", "applications", "versions", "settings", "clocks",
+		"limits", "memory", "load", "mailboxes", "restarts", "connections", "applications", "versions", "settings",
+		"clocks",
 	}
 	has := func(is func(n *Node) bool) bool {
 		return slices.ContainsFunc(c.Nodes, func(n Node) bool { return n.Look != nil && is(&n) })

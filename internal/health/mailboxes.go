@@ -32,11 +32,18 @@ type activity struct {
 	fix       string
 }
 
+const waitsForAnswer = "waits for the answer of another process"
+
 // waiting are the usual ways to wait, the more special ones first.
 var waiting = []activity{
 	{
 		[]string{"Elixir.DBConnection.Holder:checkout"},
 		"waits for a free connection to a database", "See which queries take long, or let it have more connections.",
+	},
+	{
+		[]string{"Elixir.NimblePool:checkout"},
+		"waits for a free connection of a pool, such as Finch's",
+		"See which requests take long, or let the pool have more connections.",
 	},
 	{
 		[]string{
@@ -51,7 +58,7 @@ var waiting = []activity{
 	},
 	{
 		[]string{"gen:do_call", "gen:call", "gen_server:call", "erpc:call", "rpc:call"},
-		"waits for the answer of another process", "Look at the process that it calls.",
+		waitsForAnswer, "Look at the process that it calls.",
 	},
 	{
 		[]string{"timer:sleep", "Elixir.Process:sleep"},
@@ -84,12 +91,29 @@ func (m *Mailbox) MayBeStuck() bool {
 	return m.Waits && m.waitsIn() != nil && (hasName || m.Messages >= few)
 }
 
+// WaitsForDisk reports whether the process is in an operation on a file.
+func (m *Mailbox) WaitsForDisk() bool {
+	return len(m.Stack) > 0 && strings.HasPrefix(m.Stack[0], "prim_file:")
+}
+
+// chain returns the processes that it waits for, up to the first that waits for something else than an answer. The
+// processes that a library such as ssl uses for that are of no interest.
+func (m *Mailbox) chain() []Mailbox {
+	for i, caller := range append([]Mailbox{*m}, m.Calls...) {
+		if waits := caller.waitsIn(); waits != nil && waits.does != waitsForAnswer {
+			return m.Calls[:i]
+		}
+	}
+	return m.Calls
+}
+
 // cause returns the name of the process that has to go on before this one can.
 func (m *Mailbox) cause() string {
-	if len(m.Calls) == 0 {
+	chain := m.chain()
+	if len(chain) == 0 {
 		return m.Name
 	}
-	return m.Calls[len(m.Calls)-1].Name
+	return chain[len(chain)-1].Name
 }
 
 // mailboxes finds processes that don't handle their messages. Of those that wait for the same one, it returns the one
@@ -111,11 +135,9 @@ func mailboxes(v *view, n *Node) []Problem {
 			many:  "have processes that don't handle their messages",
 			Note:  count(m.Messages) + " waiting",
 			Why:   why,
+			Stack: frames(stack),
 			Fix:   fix,
 			Run:   command("gonode top %s --sort messages", n.Name),
-		}
-		for _, frame := range stack {
-			p.Stack = append(p.Stack, Module(frame))
 		}
 		found = append(found, p)
 	}
@@ -126,16 +148,24 @@ func mailboxes(v *view, n *Node) []Problem {
 // Elixir.Shop.Orders.
 func Module(name string) string { return strings.TrimPrefix(name, "Elixir.") }
 
+// frames returns a stack for people.
+func frames(stack []string) (all []string) {
+	for _, frame := range stack {
+		all = append(all, Module(frame))
+	}
+	return all
+}
+
 // explain says why a process doesn't handle its messages. stack is that of the process that causes it, which may be
 // another one.
 func explain(m Mailbox) (why, fix string, stack []string) {
-	name := Module(m.Name)
-	if len(m.Calls) == 0 {
+	name, chain := Module(m.Name), m.chain()
+	if len(chain) == 0 {
 		does, fix := m.does()
 		return name + " " + does + ".", fix, m.Stack
 	}
 	why = name
-	for _, next := range m.Calls {
+	for _, next := range chain {
 		called := Module(next.Name)
 		if next.Name == m.Name {
 			return why + " waits for the answer of " + called + " itself, so neither can go on.",
@@ -143,7 +173,7 @@ func explain(m Mailbox) (why, fix string, stack []string) {
 		}
 		why += " waits for the answer of " + called + ", which"
 	}
-	last := m.Calls[len(m.Calls)-1]
+	last := chain[len(chain)-1]
 	does, fix := last.does()
 	if len(last.Stack) == 0 { // it runs on another node, or has just ended
 		does, fix = "hasn't come", "Look at "+Module(last.Name)+"."

@@ -14,6 +14,8 @@ func TestExplain(t *testing.T) {
 		"gen:do_call/4 gen_statem:call_dirty/4 ssl_gen_statem:call/2 Elixir.Shop.Pay:f/1":  "waits for data from the network",
 		"httpc:handle_answer/5 Elixir.Shop.Pay:charge/2":                                   "waits for data from the network",
 		"Elixir.DBConnection.Holder:checkout_call/5 Elixir.DBConnection.Holder:checkout/2": "waits for a free connection to a database",
+		"Elixir.NimblePool:checkout!/4 Elixir.Finch.HTTP1.Pool:request/6":                  "waits for a free connection of a pool",
+		"Elixir.Finch.HTTP2.Pool:response_waiting_loop/5":                                  "waits for data from the network",
 		"gen:do_call/4 gen_server:call/3":                                                  "waits for the answer of another process",
 		"gen_server:loop/7 proc_lib:init_p/5":                                              "gets messages faster than it handles them",
 		"timer:sleep/1":                                                                    "sleeps",
@@ -37,6 +39,9 @@ func TestExplainCalls(t *testing.T) {
 		"orders waits for the answer of pay, which sleeps, and handles no messages meanwhile.": {{Name: "pay", Stack: sleeps}},
 		"orders waits for the answer of stock, which waits for the answer of pay, which sleeps, and handles no messages meanwhile.": {
 			{Name: "stock", Stack: calls}, {Name: "pay", Stack: sleeps},
+		},
+		"orders waits for the answer of pay, which waits for data from the network.": {
+			{Name: "pay", Stack: []string{"gen:do_call/4", "ssl_gen_statem:call/2"}}, {Name: "<0.173.0>", Stack: []string{"gen_statem:loop/3"}},
 		},
 		"orders waits for the answer of pay on b@h, which hasn't come.": {{Name: "pay on b@h"}},
 		"orders waits for the answer of pay, which waits for the answer of orders itself, so neither can go on.": {

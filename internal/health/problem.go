@@ -33,7 +33,10 @@ const (
 	KindLink        = "link"        // a connection is full
 	KindGap         = "gap"         // nodes aren't connected to each other
 	KindOverload    = "overload"    // of the schedulers
+	KindDisk        = "disk"        // is slow
 	KindTables      = "tables"      // ETS tables grow
+	KindGrowth      = "growth"      // of the memory for binaries or processes
+	KindRestarts    = "restarts"    // a process crashes again and again
 	KindVersions    = "versions"    // differ
 	KindClock       = "clock"       // differs
 	KindCertificate = "certificate" // ends soon
@@ -51,7 +54,7 @@ func Kinds() []string {
 		KindSplit, KindStranger, KindMajority, KindMasters, KindSilent, KindAlarm, KindReport, KindMissing, KindMemory,
 		KindAtoms, KindProcesses, KindPorts, KindFiles, KindStopped, KindMailbox, KindQueue, KindService, KindLink,
 		KindGap, KindOverload, KindTables, KindVersions, KindClock, KindTicks, KindOverlapping, KindCertificate,
-		KindDiscovery, KindNoStrategy,
+		KindDiscovery, KindNoStrategy, KindDisk, KindGrowth, KindRestarts,
 	}
 }
 
@@ -84,8 +87,9 @@ func Find(c Cluster) []Problem {
 	for _, rule := range []func(*view) []Problem{
 		databases, renamed, majority, perNode(silent), perNode(alarms), perNode(reports), missing, perNode(memory),
 		perNode(atoms), perNode(processes), perNode(ports), perNode(files), perNode(stopped), idle, perNode(starting),
-		perNode(drained), perNode(mailboxes), perNode(queues), perNode(services), perNode(links), gaps, perNode(overload),
-		perNode(tables), versions, clocks, perNode(ownClock), ticks, overlapping, perNode(certificates), sources,
+		perNode(drained), perNode(restarts), perNode(mailboxes), perNode(queues), perNode(services), perNode(links), gaps,
+		perNode(overload), perNode(slowDisk), perNode(growth), versions, clocks, perNode(ownClock), ticks, overlapping,
+		perNode(certificates), sources,
 	} {
 		found = append(found, merge(v, rule(v))...)
 	}

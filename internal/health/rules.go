@@ -10,12 +10,9 @@ import (
 
 // The thresholds. There are no settings for them: what isn't wrong on most clusters isn't reported.
 const (
-	nearLimit     = 0.8 // of atoms, processes and ports
-	nearMemory    = 0.9 // of a container's memory
-	overloadTimes = 2   // processes that wait, for each scheduler
-	clockOff      = time.Second
-	soonFull      = time.Hour // for tables that grow
-	tableGrowth   = 1 << 20   // bytes a second that don't matter
+	nearLimit  = 0.8 // of atoms, processes and ports
+	nearMemory = 0.9 // of a container's memory
+	clockOff   = time.Second
 )
 
 // silent finds a node that didn't answer twice in a row.
@@ -163,83 +160,4 @@ func links(v *view, n *Node) []Problem {
 		})
 	}
 	return found
-}
-
-// overload finds a node on which many processes wait for a scheduler, three times in a row.
-func overload(v *view, n *Node) []Problem {
-	last := n.recent(3)
-	isBusy := func(p Pulse) bool { return p.Schedulers > 0 && p.Waiting >= overloadTimes*p.Schedulers }
-	if last == nil || !isBusy(last[0]) || !isBusy(last[1]) || !isBusy(last[2]) {
-		return nil
-	}
-	least := slices.MinFunc(last, func(a, b Pulse) int { return cmp.Compare(a.Waiting, b.Waiting) })
-	why, fix := n.shortOfCPU(last)
-	return []Problem{{
-		Kind:  KindOverload,
-		Level: Bad,
-		Text: fmt.Sprintf("%s is overloaded: %s wait for %s", v.short[n.Name],
-			several(least.Waiting, "process", "processes"), several(least.Schedulers, "scheduler", "schedulers")),
-		many: "are overloaded",
-		Note: "overloaded",
-		Why:  why,
-		Fix:  fix,
-		Run:  command("gonode top %s", n.Name),
-	}}
-}
-
-// shortOfCPU says why processes wait for CPU time: the node uses all that it may have, or others use it.
-func (n *Node) shortOfCPU(pulses []Pulse) (why, fix string) {
-	first, last := pulses[0], pulses[len(pulses)-1]
-	used := float64(last.CPU-first.CPU) / float64(max(last.At.Sub(first.At), 1))
-	available := float64(last.Schedulers)
-	isLimited := n.Look.CPUs > 0 && n.Look.CPUs < available
-	if isLimited {
-		available = n.Look.CPUs
-	}
-	switch {
-	case first.CPU > 0 && used < available/2:
-		return fmt.Sprintf("It gets only %.0f %% of the CPU time that it could use. Other programs on its host use the rest.",
-			100*used/available), "Look at the other programs on its host, or at other virtual machines."
-	case isLimited:
-		return fmt.Sprintf("Its container may use only %.2g CPUs, and there is more to do.", available),
-			"Raise the CPU limit, or see which processes are the busiest."
-	}
-	return "There is more to do than its CPUs can handle, so all its answers are late.",
-		"See which processes are the busiest."
-}
-
-// tables finds a node whose ETS tables have grown all the time, and will soon fill the memory.
-func tables(v *view, n *Node) []Problem {
-	rate := n.tableGrowth()
-	left := time.Duration(float64(n.Look.Free) / max(rate, 1) * float64(time.Second))
-	if rate < tableGrowth || n.Look.Free <= 0 || left > soonFull {
-		return nil
-	}
-	text := fmt.Sprintf("ETS tables of %s grow by %s a second", v.short[n.Name], size(int64(rate)))
-	if n.Look.Table.Name != "" {
-		text += "; the largest is " + n.Look.Table.Name
-	}
-	return []Problem{{
-		Kind:  KindTables,
-		Level: Warn,
-		Text:  text,
-		many:  "have ETS tables that grow fast",
-		Note:  "tables grow",
-		Why:   "If that goes on, its memory is full in " + duration(left) + ".",
-		Fix:   "Look for entries that are never deleted, such as those of a cache without a limit.",
-	}}
-}
-
-// tableGrowth returns by how many bytes a second the ETS tables of a node grow, or 0 if they don't always.
-func (n *Node) tableGrowth() float64 {
-	answered := slices.DeleteFunc(slices.Clone(n.Pulses), func(p Pulse) bool { return p.Silent })
-	grows := slices.IsSortedFunc(answered, func(a, b Pulse) int { return cmp.Compare(a.Tables, b.Tables) })
-	if len(answered) < 3 || !grows {
-		return 0
-	}
-	first, last := answered[0], answered[len(answered)-1]
-	if answered[len(answered)-2].Tables == last.Tables {
-		return 0
-	}
-	return float64(last.Tables-first.Tables) / last.At.Sub(first.At).Seconds()
 }

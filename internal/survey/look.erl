@@ -53,10 +53,35 @@ Links = fun() ->
                         [#{node => Name(Node), waiting => Waiting} || Node <- Still, Waiting > 0]
                 end
         end,
-Table = fun() ->
-                {Words, Largest} = lists:max([{Size, T} || T <- ets:all(), Size <- [ets:info(T, memory)], is_integer(Size)]),
-                #{name => Name(ets:info(Largest, name)), bytes => Words * erlang:system_info(wordsize)}
-        end,
+
+%% Only the schedulers for dirty I/O wait for disks.
+InFiles = fun() ->
+                  Pids = processes(),
+                  Functions = lists:zipwith(fun erlang:process_info/2, Pids, lists:duplicate(length(Pids), current_function)),
+                  Found = [Pid || {_, {prim_file, _, _}} = Function <- lists:usort(Functions), {_, Pid} <- [lists:keyfind(Function, 1, lists:zip(Functions, Pids))]],
+                  [Mailbox(0, Pid) || Pid <- Found]
+          end,
+IsScanned = erlang:system_info(process_count) =< Most,
+
+%% The supervisors of all applications that have restarted a child, from the top down.
+Walk = fun Next([], _) -> [];
+           Next(_, 0) -> [];
+           Next([Supervisor | Rest], Left) ->
+               case CanAsk(Supervisor) of
+                   false -> Next(Rest, Left - 1);
+                   true ->
+                       Below = [Pid || {_, Pid, supervisor, _} <- Children(Supervisor, 200), node(Pid) =:= node()],
+                       Own = case RestartTimes(Supervisor, 200) of
+                                 [Last | _] -> [#{pid => Supervisor, ago => erlang:monotonic_time(second) - Last}];
+                                 [] -> []
+                             end,
+                       Own ++ Next(Rest ++ Below, Left - 1)
+               end
+       end,
+Restarting = fun() ->
+                     Walk([Top || {App, Master} <- Section(running), App =/= kernel, is_pid(Master),
+                                  {Top, _} <- [application_master:get_child(Master)], is_pid(Top)], 300)
+             end,
 
 %% This function reads files without the process that module file asks.
 Read = fun(Path) -> case catch prim_file:read_file(Path) of {ok, Content} -> Content; _ -> <<>> end end,
@@ -87,12 +112,13 @@ Quotas = lists:append([case string:split(Line, ":", all) of
   database => Database,
   alarms => [Print(Alarm) || Alarm <- Lacks],
   reports => Reports,
-  queues => case Runs(rabbit) of true -> Within(1000, [], Queues); false -> [] end,
+  queues => case Runs(rabbit) of true -> Within(1000, [], fun() -> Queues(Long, 100) end); false -> [] end,
   chains => Chains,
   files => Within(1000, #{}, Files),
-  mailboxes => case erlang:system_info(process_count) =< Most of true -> Within(4000, [], Mailboxes); false -> [] end,
+  mailboxes => case IsScanned of true -> Within(4000, [], Mailboxes); false -> [] end,
+  disk => case IsScanned andalso lists:last(statistics(active_tasks_all)) > 0 of true -> Within(1000, [], InFiles); false -> [] end,
+  restarting => Within(2000, [], Restarting),
   links => Within(4000, [], Links),
-  table => Within(1000, #{}, Table),
   groups => Groups,
   quotas => Quotas,
   host => Read("/proc/meminfo")}.

@@ -1,10 +1,6 @@
 package survey
 
 import (
-	"crypto/x509"
-	_ "embed" // for the program
-	"fmt"
-	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -20,9 +16,6 @@ const (
 	pulseTime = 3 * time.Second
 	lookTime  = 8 * time.Second
 )
-
-// maxScanned is the number of processes above which mailboxes are only read when somebody asks for it.
-const maxScanned = 500000
 
 // question is a call of a function on a node, and where its result goes.
 type question struct {
@@ -41,6 +34,7 @@ type reading struct {
 	second int64  // native units in a second
 	stat   []byte // of Linux
 
+	memory          struct{ Total, ETS, Binary, Processes int64 }
 	visible, hidden []string // the nodes that it is connected to
 }
 
@@ -57,8 +51,7 @@ var pulse = []question{
 	{"erlang", "system_info", info("port_limit"), func(r *reading) any { return &r.Ports.Limit }},
 	{"erlang", "system_info", info("schedulers_online"), func(r *reading) any { return &r.Schedulers }},
 	{"erlang", "statistics", info("total_run_queue_lengths"), func(r *reading) any { return &r.Waiting }},
-	{"erlang", "memory", info("total"), func(r *reading) any { return &r.Memory }},
-	{"erlang", "memory", info("ets"), func(r *reading) any { return &r.Tables }},
+	{"erlang", "memory", etf.List{}, func(r *reading) any { return &r.memory }},
 	{"os", "system_time", info("microsecond"), func(r *reading) any { return &r.clock }},
 	{"erlang", "system_time", info("microsecond"), func(r *reading) any { return &r.own }},
 	{"erlang", "monotonic_time", etf.List{}, func(r *reading) any { return &r.now }},
@@ -99,6 +92,10 @@ func read(answers []etf.Raw, questions []question, begin, end time.Time) reading
 		r.Started = middle.Add(-time.Duration(up * float64(time.Second)))
 	}
 	r.CPU = cpuTime(string(r.stat))
+	r.Memory = r.memory.Total
+	r.Tables = r.memory.ETS
+	r.Binaries = r.memory.Binary
+	r.Heaps = r.memory.Processes
 	return r
 }
 
@@ -121,71 +118,4 @@ func cpuTime(stat string) time.Duration {
 	user, _ := strconv.ParseInt(fields[11], 10, 64)
 	system, _ := strconv.ParseInt(fields[12], 10, 64)
 	return time.Duration(user+system) * 10 * time.Millisecond
-}
-
-//go:embed tools.erl
-var toolsProgram []byte
-
-//go:embed servers.erl
-var serversProgram []byte
-
-//go:embed settings.erl
-var settingsProgram []byte
-
-//go:embed look.erl
-var lookProgram []byte
-
-// scene is the answer of look.erl.
-type scene struct {
-	health.Look
-	Groups []struct{ Limit, Used, Stat string } // the files of control groups, from the own one up
-	Quotas []string                             // of CPU time: "50000 100000", "max 100000" or "-1 100000"
-	Host   string                               // /proc/meminfo
-	Chains []struct {                           // the certificates of the distribution
-		File string
-		DER  []byte
-	}
-}
-
-// read completes the part of the scene that consists of files.
-func (s *scene) read() *health.Look {
-	look := s.Look
-	look.Free = 1024 * entry(s.Host, "MemAvailable:")
-	for _, g := range s.Groups {
-		limit, err := strconv.ParseInt(strings.TrimSpace(g.Limit), 10, 64)
-		used, _ := strconv.ParseInt(strings.TrimSpace(g.Used), 10, 64)
-		if err != nil || limit > math.MaxInt64/2 { // "max", or a huge number in version 1
-			continue
-		}
-		// Linux takes back the pages of files that nobody has used for a while before it kills somebody.
-		used -= max(entry(g.Stat, "total_inactive_file"), entry(g.Stat, "inactive_file"))
-		look.Container = health.Usage{Used: max(used, 0), Limit: limit}
-		look.Free = min(look.Free, limit-look.Container.Used)
-		break
-	}
-	for _, text := range s.Quotas {
-		var quota, period float64
-		_, err := fmt.Sscan(text, &quota, &period)
-		isLimit := err == nil && quota > 0 && period > 0
-		if isLimit && (look.CPUs == 0 || quota/period < look.CPUs) {
-			look.CPUs = quota / period
-		}
-	}
-	for _, c := range s.Chains {
-		if parsed, err := x509.ParseCertificate(c.DER); err == nil {
-			look.Certificates = append(look.Certificates, health.Certificate{File: c.File, End: parsed.NotAfter})
-		}
-	}
-	return &look
-}
-
-// entry returns the number behind a word at the beginning of a line, or 0.
-func entry(text, word string) int64 {
-	for line := range strings.Lines(text) {
-		if fields := strings.Fields(line); len(fields) > 1 && fields[0] == word {
-			n, _ := strconv.ParseInt(fields[1], 10, 64)
-			return n
-		}
-	}
-	return 0
 }

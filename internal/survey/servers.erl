@@ -44,17 +44,6 @@ Reports = [#{from => From, name => Print(Id), about => Print(About)}
            || {From, Alarms} <- [{<<"RabbitMQ">>, Others}, {<<"EMQX">>, OfEMQX}, {<<"Erlang/OTP">>, OfErlang}],
               {Id, About} <- lists:sublist(Alarms, 20)],
 
-%% The long queues of RabbitMQ, from the tables with its statistics. Streams are left out: they keep their messages, and have readers.
-Queues = fun() ->
-                 Is = fun(Column) -> {'>=', Column, Long} end,
-                 Match = [{{'$1', '$2', '$3', '_', '_'}, [{'orelse', Is('$2'), Is('$3')}], [{{'$1', '$2', '$3'}}]}],
-                 {Rows, _} = ets:select(queue_coarse_metrics, Match, 100),
-                 [#{name => Queue, host => Host, ready => Ready, unacknowledged => Unacknowledged,
-                    consumers => proplists:get_value(consumers, Facts, 0)}
-                  || {{resource, Host, queue, Queue} = Id, Ready, Unacknowledged} <- Rows,
-                     {_, Facts, _} <- ets:lookup(queue_metrics, Id), not lists:keymember(readers, 1, Facts)]
-         end,
-
 %% The certificates of the distribution, without their keys. ssl_dist_sup keeps its options in this table.
 CertFiles = fun() ->
                     Named = case ets:info(ssl_dist_opts, size) of

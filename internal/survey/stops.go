@@ -87,9 +87,7 @@ func (w *stops) receive(ctx context.Context) {
 func (w *stops) askSeed(ctx context.Context) {
 	s := w.survey
 	for s.cfg.Seed != "" && ctx.Err() == nil {
-		ask := func(ctx context.Context, module, function string, result any, arguments ...any) error {
-			return s.ask(ctx, s.cfg.Seed, call{module, function, arguments, stopTime + pulseTime}, result)
-		}
+		ask := s.caller(s.cfg.Seed, stopTime+pulseTime)
 		var names []string
 		variables := map[string]any{"Last": lastToStop, "Limit": stopTime.Milliseconds()}
 		if err := evaluate.Run(ctx, ask, stopsProgram, variables, &names); err != nil {

@@ -25,7 +25,7 @@ const (
 	quick    = 700 * time.Millisecond // between the first pulses
 	interval = 5 * time.Second        // between the others
 	lookEach = time.Minute            // between two looks
-	idleEach = time.Minute            // between pulses while nobody reads the results, if Config.Always is set
+	idleEach = time.Minute            // between pulses while nobody reads the results
 	watched  = 30 * time.Second       // after which nobody seems to read the results any more
 	kept     = 13                     // pulses of each node
 	atOnce   = 64                     // nodes that are asked at the same time
@@ -38,10 +38,7 @@ type Config struct {
 	// Seed is the node that asks all others that it is connected to. If empty, Node asks those it is connected to itself.
 	Seed string
 
-	// Always is set to ask now and then even if nobody looks at the results.
-	Always bool
-
-	// Done is called after each pulse of Run. It may be nil.
+	// Done is called when Run has new answers, by one goroutine at a time. It may be nil.
 	Done func()
 }
 
@@ -51,9 +48,12 @@ type Survey struct {
 	wake chan struct{} // has an element if there is a reason not to wait
 	news chan struct{} // the same for watchStops
 
+	reporting sync.Mutex // held during Config.Done
+
 	mu      sync.Mutex
 	nodes   map[string]*known
 	roster  health.Roster
+	history health.History
 	changes []health.Change // the latest last
 	seen    time.Time       // when somebody last looked at the results
 	asked   time.Time       // when the latest pulse ended
@@ -65,6 +65,9 @@ type known struct {
 	next  time.Time // for a pulse, if it was silent
 	look  time.Time // when the next look is due
 	since time.Time // when it became silent
+
+	restarts restarts
+	inside   *inquiry // the latest one; nil before the first
 }
 
 // New returns a Survey that has asked nothing yet.
@@ -78,39 +81,76 @@ func New(cfg Config) *Survey {
 	}
 }
 
-// Examine asks all questions, so often that all problems show. It takes two seconds, and up to eight if a node doesn't
-// answer.
+// Examine asks all questions, so often that all problems show. It takes two seconds. If a node doesn't answer, a
+// process may be stuck or crash again, or memory grows, it takes some more to be sure.
 func (s *Survey) Examine(ctx context.Context) {
 	s.pulse(ctx)
 	var looking sync.WaitGroup
-	looking.Go(func() { s.look(ctx) }) // ends by its time limits
+	looking.Go(func() { // ends by its time limits
+		s.look(ctx)
+		s.sampleRestarts(ctx)
+	})
 	for range 2 {
 		pause(ctx, quick, nil)
 		s.pulse(ctx)
 	}
+	for i := 0; i < kept && len(s.erlangNodes((*known).MayGrow)) > 0; i++ {
+		pause(ctx, time.Second, nil)
+		s.pulse(ctx)
+	}
 	looking.Wait()
+	s.findOwners(ctx)
 }
 
-// Run asks until ctx is done.
+// Run asks until ctx is done. Pulses don't wait for the other questions, which may take seconds.
 func (s *Survey) Run(ctx context.Context) {
-	var watching sync.WaitGroup
-	watching.Go(func() { s.watchStops(ctx) }) // ends with ctx
-	defer watching.Wait()
-	s.Examine(ctx)
-	for ctx.Err() == nil {
-		if s.cfg.Done != nil {
-			s.cfg.Done()
-		}
-		wait := interval
-		if s.idle() {
-			if wait = idleEach; !s.cfg.Always {
-				wait = 365 * 24 * time.Hour
+	var running sync.WaitGroup // all end with ctx
+	defer running.Wait()
+	pulsed := make(chan struct{}, 1)
+	running.Go(func() { s.watchStops(ctx) })
+	running.Go(func() {
+		for {
+			select {
+			case <-pulsed:
+			case <-ctx.Done():
+				return
 			}
+			s.look(ctx)
+			s.followRestarts(ctx, &running)
+			s.findOwners(ctx)
+			s.done()
 		}
-		pause(ctx, quick, nil) // so that many changes at once don't cause many questions
-		pause(ctx, wait-quick, s.wake)
+	})
+	for pulses := 1; ctx.Err() == nil; pulses++ {
 		s.pulse(ctx)
-		s.look(ctx)
+		s.done()
+		signal(pulsed)
+
+		pause(ctx, quick, nil) // so that many changes at once don't cause many questions
+		switch {
+		case pulses < 3:
+		case s.idle():
+			pause(ctx, idleEach-quick, s.wake)
+		default:
+			pause(ctx, interval-quick, s.wake)
+		}
+	}
+}
+
+// done calls Config.Done.
+func (s *Survey) done() {
+	if s.cfg.Done != nil {
+		s.reporting.Lock()
+		defer s.reporting.Unlock()
+		s.cfg.Done()
+	}
+}
+
+// signal adds an element to c, unless it is full.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
 	}
 }
 
@@ -127,12 +167,8 @@ func pause(ctx context.Context, d time.Duration, wake <-chan struct{}) {
 
 // Wake asks for a pulse without delay, because something has changed.
 func (s *Survey) Wake() {
-	for _, c := range []chan struct{}{s.wake, s.news} {
-		select {
-		case c <- struct{}{}:
-		default:
-		}
-	}
+	signal(s.wake)
+	signal(s.news)
 }
 
 func (s *Survey) idle() bool {
@@ -170,6 +206,22 @@ func (s *Survey) Cluster() (health.Cluster, []health.Change, time.Time) {
 	return c, slices.Clone(s.changes), s.asked
 }
 
+// Trends returns the figures of the nodes in the last hour.
+func (s *Survey) Trends() health.Trends {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.history.Trends(time.Now())
+}
+
+// with calls f with what is known about a node, unless it has gone. It holds the lock meanwhile.
+func (s *Survey) with(name string, f func(*known)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if n := s.nodes[name]; n != nil {
+		f(n)
+	}
+}
+
 // member is a node that is connected.
 type member struct {
 	name   string
@@ -181,10 +233,14 @@ type member struct {
 func (s *Survey) pulse(ctx context.Context) {
 	members, others := s.members(ctx)
 	s.update(members)
-	pace.Each(len(others), atOnce, func(i int) { s.feel(ctx, others[i], pulse[:len(pulse)-1]) })
+	pace.Each(len(others), atOnce, func(i int) { s.askPulse(ctx, others[i], pulse[:len(pulse)-1]) })
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.asked = time.Now()
+	for _, n := range s.nodes {
+		s.history.Add(&n.Node)
+	}
+	s.history.Forget(s.asked)
 }
 
 // members returns all members, and the names of those that are still to be asked.
@@ -195,7 +251,7 @@ func (s *Survey) members(ctx context.Context) (members []member, others []string
 			members = append(members, member{p.Name, p.Hidden, p.Since})
 		}
 	} else {
-		seed, ok := s.feel(ctx, s.cfg.Seed, pulse)
+		seed, ok := s.askPulse(ctx, s.cfg.Seed, pulse)
 		members = append(members, member{name: s.cfg.Seed})
 		if !ok {
 			return s.before(), nil // the others may be fine, but can't be asked
@@ -266,8 +322,8 @@ func (s *Survey) changed(c health.Change) {
 	s.changes = s.changes[max(0, len(s.changes)-most):]
 }
 
-// feel asks one node the cheap questions and remembers the answers. It reports whether the node has answered.
-func (s *Survey) feel(ctx context.Context, name string, questions []question) (reading, bool) {
+// askPulse asks one node the cheap questions and remembers the answers. It reports whether the node has answered.
+func (s *Survey) askPulse(ctx context.Context, name string, questions []question) (reading, bool) {
 	begin := time.Now()
 	if !s.due(name, begin) {
 		return reading{}, false
@@ -348,50 +404,18 @@ func isAnswer(err error) bool {
 	return !isErpc
 }
 
-// look asks all members the other questions, if it is time.
-func (s *Survey) look(ctx context.Context) {
-	now := time.Now()
-	var names []string
-	s.mu.Lock()
-	for name, n := range s.nodes {
-		if !n.Hidden && !n.Foreign && n.since.IsZero() && !now.Before(n.look) {
-			names = append(names, name)
-		}
-	}
-	s.mu.Unlock()
-	pace.Each(len(names), atOnce, func(i int) { s.examine(ctx, names[i]) })
-}
-
-// examine asks one node the other questions.
-func (s *Survey) examine(ctx context.Context, name string) {
-	var found scene
-	begin := time.Now()
-	ask := func(ctx context.Context, module, function string, result any, arguments ...any) error {
-		return s.ask(ctx, name, call{module, function, arguments, lookTime}, result)
-	}
-	program := slices.Concat(toolsProgram, serversProgram, evaluate.KernelProgram, settingsProgram, lookProgram)
-	err := evaluate.Run(ctx, ask, program, map[string]any{"Long": health.LongQueue, "Most": maxScanned}, &found)
-	took := time.Since(begin)
-	s.findStuck(ctx, name, found.Mailboxes)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	n := s.nodes[name]
-	if n == nil {
-		return
-	}
-	// A node with very many processes is asked less often, so that it spends at most a thousandth of its time on this.
-	n.look = time.Now().Add(max(lookEach, 1000*took))
-	if err == nil {
-		n.Look = found.read()
-		n.Look.At = time.Now()
-	}
-}
-
 // call is a call of a function.
 type call struct {
 	module, function string
 	arguments        []any
 	limit            time.Duration
+}
+
+// caller returns a function that calls functions on a node, each with a time limit.
+func (s *Survey) caller(name string, limit time.Duration) evaluate.Call {
+	return func(ctx context.Context, module, function string, result any, arguments ...any) error {
+		return s.ask(ctx, name, call{module, function, arguments, limit}, result)
+	}
 }
 
 // ask calls a function on a node. It doesn't open a connection, except to the seed.

@@ -1,14 +1,18 @@
 package survey
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"gonode/etf"
+	"gonode/internal/contract"
 	"gonode/internal/health"
+	"gonode/internal/pace"
 	"gonode/internal/testenv"
 	"gonode/node"
 	"gonode/node/nodetest"
@@ -32,7 +36,7 @@ func TestRead(t *testing.T) {
 	end := begin.Add(20 * time.Millisecond)
 	var answers []etf.Raw
 	for _, text := range []string{
-		"20000", "1048576", "100", "262144", "10", "65536", "2", "5", "40000000", "1000000", "1007000000", "827000000", "8000", "-2000", "1000",
+		"20000", "1048576", "100", "262144", "10", "65536", "2", "5", "[{total, 40000000}, {processes, 3000}, {ets, 1000000}, {binary, 2000}]", "1007000000", "827000000", "8000", "-2000", "1000",
 		`{ok, <<"12 (beam (x) smp) S 1 2 3 4 5 6 7 8 9 10 250 50 0 0 20 0 5">>}`, "['b@h']", "['c@h']",
 	} {
 		answers = append(answers, raw(text))
@@ -40,6 +44,7 @@ func TestRead(t *testing.T) {
 	r := read(answers, pulse, begin, end)
 	require.Equal(t, health.Usage{Used: 20000, Limit: 1 << 20}, r.Atoms)
 	require.Equal(t, int64(5), r.Waiting)
+	require.Equal(t, []int64{40e6, 1e6, 2000, 3000}, []int64{r.Memory, r.Tables, r.Binaries, r.Heaps})
 	require.Equal(t, 7*time.Second-10*time.Millisecond, r.Clock)
 	require.Equal(t, -3*time.Minute, r.Own)
 	require.Equal(t, begin.Add(10*time.Millisecond-10*time.Second), r.Started)
@@ -47,8 +52,8 @@ func TestRead(t *testing.T) {
 	require.Equal(t, []string{"b@h"}, r.visible)
 	require.Equal(t, []string{"c@h"}, r.hidden)
 
-	answers[10], answers[15] = raw("1000005000"), raw("{error, enoent}")
-	r = read(answers[:16], pulse, begin, end)
+	answers[9], answers[14] = raw("1000005000"), raw("{error, enoent}")
+	r = read(answers[:15], pulse, begin, end)
 	require.Zero(t, r.Clock, "that may be the network")
 	require.Zero(t, r.CPU)
 	require.Zero(t, read(nil, pulse, begin, end).Atoms)
@@ -108,4 +113,33 @@ func TestQuota(t *testing.T) {
 	} {
 		require.Equal(t, want, (&scene{Quotas: quotas}).read().CPUs, quotas)
 	}
+}
+
+// TestInsideAsksOnce lets many people at once, and one after the other, cost a node a single inquiry.
+func TestInsideAsksOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		from, shop := nodetest.Start(t), nodetest.Start(t)
+		var samples atomic.Int64
+		require.NoError(t, shop.Export(contract.Module, contract.TopFunc, func(_ string, _, wait int) contract.Top {
+			samples.Add(1)
+			time.Sleep(time.Duration(wait) * time.Millisecond)
+			return contract.Top{Busiest: []contract.Process{{Name: "'Elixir.Shop.Orders'", Memory: 7}}}
+		}))
+		require.NoError(t, from.Connect(t.Context(), shop.Name()))
+		s := New(Config{Node: from})
+		s.pulse(t.Context())
+		ask := func(int) {
+			found, err := s.Inside(t.Context(), shop.Name())
+			assert.NoError(t, err)
+			assert.Equal(t, []health.Process{{Name: "Shop.Orders", Memory: 7}}, found.Largest)
+		}
+		pace.Each(100, 10, ask)
+		require.Equal(t, int64(2), samples.Load(), "by memory, and by work")
+		time.Sleep(insideEach)
+		ask(0)
+		require.Equal(t, int64(4), samples.Load())
+
+		_, err := s.Inside(t.Context(), "other@h")
+		require.ErrorIs(t, err, ErrNoMember)
+	})
 }

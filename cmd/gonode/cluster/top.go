@@ -14,10 +14,10 @@ import (
 	"golang.org/x/term"
 
 	"gonode/cmd/gonode/internal/remote"
-	"gonode/etf"
 	"gonode/internal/cli"
 	"gonode/internal/contract"
 	"gonode/internal/output"
+	"gonode/internal/survey"
 	"gonode/node"
 )
 
@@ -103,14 +103,16 @@ func (f *topFlags) sample(ctx context.Context, a *cli.App, target string, show f
 		return err
 	}
 	defer t.Close()
-	ask := f.askErlang(t)
+	ask := func(ctx context.Context, module, function string, result any, args ...any) error {
+		return t.From.RPC(ctx, t.Name, module, function, result, args...)
+	}
+	sample := survey.Sample{Order: f.order, Lines: f.lines, Duration: f.interval}
 	for more := true; more; {
 		timed, cancel := context.WithTimeout(ctx, f.interval+f.timeout)
 		l := load{Node: t.Name, Watched: f.interval.Seconds()}
-		err = ask(timed, &l)
+		err = sample.Take(timed, ask, &l)
 		if errors.Is(err, node.ErrUndef) {
-			ask = f.askGo(t)
-			err = ask(timed, &l)
+			err = cli.WithHint(err, "only Erlang nodes, and Go nodes with package daemon, tell what they do")
 		}
 		err = remote.Explain(ctx, timed, f.timeout, err)
 		cancel()
@@ -126,35 +128,6 @@ func (f *topFlags) sample(ctx context.Context, a *cli.App, target string, show f
 		}
 	}
 	return nil
-}
-
-// askErlang returns a function that fills a sample of an Erlang node.
-func (f *topFlags) askErlang(t remote.Target) func(context.Context, *load) error {
-	var expr *remote.Expr
-	return func(ctx context.Context, l *load) (err error) {
-		if expr == nil {
-			if expr, err = t.Parse(ctx, loadExpression); err != nil {
-				return err
-			}
-		}
-		result, err := expr.Eval(ctx, remote.Binding{Name: "Wait", Value: f.interval.Milliseconds()},
-			remote.Binding{Name: "Order", Value: f.order}, remote.Binding{Name: "Lines", Value: int64(f.lines)})
-		if err != nil {
-			return err
-		}
-		return etf.Convert(result, l)
-	}
-}
-
-// askGo is askErlang for a Go node.
-func (f *topFlags) askGo(t remote.Target) func(context.Context, *load) error {
-	return func(ctx context.Context, l *load) error {
-		err := t.From.RPC(ctx, t.Name, contract.Module, contract.TopFunc, l, f.order, f.lines, f.interval.Milliseconds())
-		if errors.Is(err, node.ErrUndef) {
-			return cli.WithHint(err, "only Erlang nodes, and Go nodes with package daemon, tell what they do")
-		}
-		return err
-	}
 }
 
 // load is a sample.
@@ -197,33 +170,6 @@ type consumer struct {
 	Binary     int64  `json:"binary" etf:"binary"` // its share of the large binaries that it keeps
 	Messages   int64  `json:"messages" etf:"messages"`
 }
-
-// loadExpression counts reductions twice, with a pause in between. The memory of a process doesn't include large
-// binaries, which several processes may share.
-const loadExpression = `
-	Text = fun(Format, Term) -> unicode:characters_to_binary(io_lib:format(Format, Term)) end,
-	Function = fun({M, F, A}) -> Text("~tp:~tp/~b", [M, F, A]); (_) -> <<>> end,
-	Reds = fun() -> maps:from_list([{P, R} || P <- processes(), {_, R} <- [process_info(P, reductions)]]) end,
-	Before = Reds(), timer:sleep(Wait), After = Reds(),
-	Done = fun(P) -> maps:get(P, After, 0) - maps:get(P, Before, 0) end,
-	Shared = fun(Binaries) -> lists:sum([Size div max(1, Keepers) || {_, Size, Keepers} <- Binaries]) end,
-	Keys = case Order of
-		<<"reductions">> -> [{Done(P), P} || P <- maps:keys(After), P =/= self()];
-		<<"messages">> -> [{Q, P} || P <- maps:keys(After), P =/= self(), {_, Q} <- [process_info(P, message_queue_len)]];
-		_ -> [{M + Shared(B), P}
-			|| P <- maps:keys(After), P =/= self(), [{_, M}, {_, B}] <- [process_info(P, [memory, binary])]]
-	end,
-	Rows = [#{pid => Text("~p", [P]), name => case N of [] -> <<>>; _ -> Text("~tp", [N]) end,
-			initial => Function(proc_lib:translate_initial_call(P)), current => Function(C),
-			reductions => Done(P), memory => M, binary => Shared(B), messages => Q}
-		|| {_, P} <- lists:sublist(lists:reverse(lists:sort(Keys)), Lines),
-		[{_, N}, {_, C}, {_, M}, {_, B}, {_, Q}] <- [process_info(P,
-			[registered_name, current_function, memory, binary, message_queue_len])]],
-	{{input, In}, {output, Out}} = statistics(io),
-	#{release => list_to_binary(erlang:system_info(otp_release)), uptime => element(1, statistics(wall_clock)) / 1000,
-		processes => erlang:system_info(process_count), limit => erlang:system_info(process_limit),
-		ports => erlang:system_info(port_count), run_queue => statistics(run_queue),
-		memory => maps:from_list(erlang:memory()), in => In, out => Out, busiest => Rows}`
 
 func loadView() output.View[load] {
 	return output.View[load]{

@@ -104,7 +104,7 @@ func open(ctx context.Context, a *cli.App, f *remote.Flags, target, listen strin
 		found, gone, asked := s.Cluster()
 		return admin.Describe(t.Name, found, gone, asked)
 	}
-	p := newPrivate(admin.ViewWith(list, s.Dismiss))
+	p := newPrivate(admin.ViewWith(list, s))
 	server := &http.Server{
 		Handler:           p,
 		ReadHeaderTimeout: 5 * time.Second,

@@ -1,0 +1,32 @@
+%% Applications whose processes crash, with the supervisors of Erlang/OTP.
+-module(gonode_crashes).
+-export([run/2, crasher/2, fails_again/1, impostor/0, supervisor/2]).
+-export([start/2, stop/1, init/1]).
+
+%% run(Flags, Children) starts the application shop. Its supervisor has one below it, with these flags and children.
+run(Flags, Children) ->
+    Below = #{id => 'Elixir.Shop.Workers', type => supervisor, start => {?MODULE, supervisor, [Flags, Children]}},
+    Impostor = #{id => impostor, type => supervisor, start => {?MODULE, impostor, []}},
+    ok = application:load({application, shop, [{mod, {?MODULE, [Impostor, Below]}}]}),
+    application:start(shop).
+
+start(_, Children) -> supervisor(#{intensity => 1000, period => 1}, Children).
+stop(_) -> ok.
+supervisor(Flags, Children) -> supervisor:start_link(?MODULE, {Flags, Children}).
+init(Spec) -> {ok, Spec}.
+
+%% crasher(Milliseconds, Reason) starts a process that fails after that time.
+crasher(Milliseconds, Reason) -> {ok, proc_lib:spawn_link(fun() -> timer:sleep(Milliseconds), error(Reason) end)}.
+
+%% fails_again(Milliseconds) starts a process that ends. All later starts fail, each after that time.
+fails_again(Milliseconds) ->
+    case put(started, true) of
+        undefined -> crasher(0, first);
+        true -> timer:sleep(Milliseconds), {error, econnrefused}
+    end.
+
+%% impostor() starts a process that only has the type supervisor. It remembers what it is sent.
+impostor() ->
+    Pid = spawn_link(timer, sleep, [infinity]),
+    register(impostor, Pid),
+    {ok, Pid}.

@@ -1,0 +1,167 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+const (
+	leastGrowth = 1 << 20          // bytes a second from which on growth matters
+	soonFull    = time.Hour        // until no memory is left
+	burstTime   = 10 * time.Second // for which binaries and processes may grow until their garbage is collected
+)
+
+// Inside describes who holds the memory of a node, and who does its work.
+type Inside struct {
+	At      time.Time `json:"at"`                // by our clock
+	Largest []Process `json:"largest"`           // by their memory, with binaries
+	Busiest []Process `json:"busiest,omitempty"` // by their work
+	Tables  []Table   `json:"tables,omitempty"`  // the largest first
+	Queues  []Queue   `json:"queues,omitempty"`  // of RabbitMQ, the longest first
+}
+
+// Process is a process of a node.
+type Process struct {
+	Name     string `json:"name"`     // its registered name, or its pid and its first function
+	Memory   int64  `json:"memory"`   // in bytes, without large binaries
+	Binaries int64  `json:"binaries"` // its share of those that it keeps, in bytes
+	Messages int64  `json:"messages"`
+	Work     int64  `json:"work"` // reductions in a second; on a Go node, messages and calls
+}
+
+// Table is an ETS table.
+type Table struct {
+	Name  string `json:"name"`
+	Owner string `json:"owner"`
+	Bytes int64  `json:"bytes"`
+}
+
+// part is a part of the memory of a node.
+type part struct {
+	kind  string
+	name  string
+	least time.Duration // for which it has to grow
+	size  func(Pulse) int64
+	owner func(*Inside) string // completes the sentence
+	fix   string
+}
+
+var memoryParts = []part{
+	{
+		kind:  KindTables,
+		name:  "ETS tables",
+		size:  func(p Pulse) int64 { return p.Tables },
+		owner: (*Inside).largestTable,
+		fix:   "Look for entries that are never deleted, such as those of a cache without a limit.",
+	},
+	{
+		kind:  KindGrowth,
+		name:  "Binaries",
+		least: burstTime,
+		size:  func(p Pulse) int64 { return p.Binaries },
+		owner: func(in *Inside) string { return in.holder(func(p Process) int64 { return p.Binaries }) },
+		fix: "Look for binaries that a process or a table keeps. A small part of a binary keeps all of it, unless " +
+			"binary:copy/1 makes it one of its own.",
+	},
+	{
+		kind:  KindGrowth,
+		name:  "Processes",
+		least: burstTime,
+		size:  func(p Pulse) int64 { return p.Heaps },
+		owner: func(in *Inside) string { return in.holder(func(p Process) int64 { return p.Memory }) },
+		fix:   "Look for a state or a mailbox that only grows, and for processes that never end.",
+	},
+}
+
+func (in *Inside) largestTable() string {
+	if len(in.Tables) == 0 {
+		return ""
+	}
+	return "; the largest is " + Module(in.Tables[0].Name) + ", which belongs to " + Module(in.Tables[0].Owner)
+}
+
+// holder names the process that holds the most of something, unless that is too little to be the cause.
+func (in *Inside) holder(held func(Process) int64) string {
+	if len(in.Largest) == 0 {
+		return ""
+	}
+	p := slices.MaxFunc(in.Largest, func(a, b Process) int { return cmp.Compare(held(a), held(b)) })
+	if held(p) < leastGrowth*int64(burstTime.Seconds()) {
+		return ""
+	}
+	return "; " + p.Name + " holds " + size(held(p))
+}
+
+// growth finds parts of the memory that have grown all the time, and will soon fill it.
+func growth(v *view, n *Node) []Problem {
+	var found []Problem
+	for _, part := range memoryParts {
+		rate := n.fills(part)
+		if rate == 0 {
+			continue
+		}
+		text := fmt.Sprintf("%s of %s grow by %s a second", part.name, v.short[n.Name], size(int64(rate)))
+		if n.Inside != nil {
+			text += part.owner(n.Inside)
+		}
+		found = append(found, Problem{
+			Kind:  part.kind,
+			Level: Warn,
+			Text:  text,
+			many:  "need more and more memory: " + part.name + " grow fast",
+			Note:  "memory grows",
+			Why:   "If that goes on, its memory is full in " + duration(n.fullIn(rate)) + ".",
+			Fix:   part.fix,
+			Run:   command("gonode top %s --sort memory", n.Name),
+		})
+	}
+	return found
+}
+
+// Grows reports whether the memory of the node grows so that it is a problem.
+func (n *Node) Grows() bool {
+	return slices.ContainsFunc(memoryParts, func(p part) bool { return n.fills(p) > 0 })
+}
+
+// MayGrow reports whether memory has grown in all pulses so far, but it takes more of them to be sure.
+func (n *Node) MayGrow() bool {
+	return slices.ContainsFunc(memoryParts, func(p part) bool {
+		rate, took := n.growthOf(p)
+		return rate > 0 && took < p.least
+	})
+}
+
+// fills returns by how many bytes a second a part of the memory grows, or 0 if that is no problem.
+func (n *Node) fills(p part) float64 {
+	rate, took := n.growthOf(p)
+	if rate == 0 || took < p.least || n.Look == nil || n.Look.Free <= 0 || n.fullIn(rate) > soonFull {
+		return 0
+	}
+	return rate
+}
+
+// fullIn returns how long the free memory lasts, at so many bytes a second.
+func (n *Node) fullIn(rate float64) time.Duration {
+	return time.Duration(float64(n.Look.Free) / rate * float64(time.Second))
+}
+
+// growthOf returns by how many bytes a second a part of the memory has grown, or 0, and for how long. Garbage comes and
+// goes, so it compares the least size in each third of the pulses.
+func (n *Node) growthOf(p part) (rate float64, took time.Duration) {
+	pulses := slices.DeleteFunc(slices.Clone(n.Pulses), func(p Pulse) bool { return p.Silent })
+	if len(pulses) < 3 {
+		return 0, 0
+	}
+	var least [3]Pulse
+	for i := range least {
+		third := pulses[i*len(pulses)/3 : (i+1)*len(pulses)/3]
+		least[i] = slices.MinFunc(third, func(a, b Pulse) int { return cmp.Compare(p.size(a), p.size(b)) })
+	}
+	between := func(a, b Pulse) float64 { return float64(p.size(b)-p.size(a)) / max(b.At.Sub(a.At), 1).Seconds() }
+	if between(least[0], least[1]) < leastGrowth || between(least[1], least[2]) < leastGrowth {
+		return 0, 0
+	}
+	return between(least[0], least[2]), pulses[len(pulses)-1].At.Sub(pulses[0].At)
+}

@@ -1,0 +1,39 @@
+package health
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestGrowth tells a leak from garbage that comes and goes, and names who holds it.
+func TestGrowth(t *testing.T) {
+	mailer := &Inside{Largest: []Process{{Name: "cache", Memory: 900e6}, {Name: "Shop.Mailer", Memory: 1e6, Binaries: 550e6}}}
+	crowd := &Inside{Largest: []Process{{Name: "one of many", Binaries: 2e6}}}
+	for _, tt := range []struct {
+		name      string
+		megabytes []int64 // every 5 seconds
+		inside    *Inside
+		want      []string
+	}{
+		{"a leak", []int64{0, 50, 100, 150, 200, 250}, mailer, []string{"Binaries of a grow by 10 MB a second; Shop.Mailer holds 550 MB"}},
+		{"a leak below garbage", []int64{0, 300, 100, 400, 200, 500}, nil, []string{"Binaries of a grow by 10 MB a second"}},
+		{"nobody holds much", []int64{0, 50, 100}, crowd, []string{"Binaries of a grow by 10 MB a second"}},
+		{"garbage", []int64{0, 300, 10, 400, 5, 500}, mailer, []string{}},
+		{"filled once", []int64{0, 0, 500, 500, 500, 500}, mailer, []string{}},
+		{"room for hours", []int64{0, 6, 12, 18, 24, 30}, mailer, []string{}},
+	} {
+		n := Node{Name: "a@h", Look: &Look{Free: 8e9}, Inside: tt.inside}
+		for i, size := range tt.megabytes {
+			n.Pulses = append(n.Pulses, Pulse{At: now.Add(time.Duration(i) * 5 * time.Second), Binaries: size * 1e6})
+		}
+		require.Equal(t, tt.want, texts(Find(Cluster{Nodes: []Node{n}})), tt.name)
+		require.Equal(t, len(tt.want) > 0, n.Grows(), tt.name)
+		require.False(t, n.MayGrow(), tt.name)
+	}
+
+	brief := well("a@h", each(func(i int, p *Pulse) { p.Heaps = int64(i) * 20e6 }))
+	require.True(t, brief.MayGrow())
+	require.False(t, brief.Grows())
+}

@@ -1,0 +1,71 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// overloadTimes is the number of processes that wait for each scheduler of an overloaded node.
+const overloadTimes = 2
+
+// overload finds a node on which many processes wait for a scheduler, three times in a row.
+func overload(v *view, n *Node) []Problem {
+	last := n.recent(3)
+	isBusy := func(p Pulse) bool { return p.Schedulers > 0 && p.Waiting >= overloadTimes*p.Schedulers }
+	if last == nil || !isBusy(last[0]) || !isBusy(last[1]) || !isBusy(last[2]) {
+		return nil
+	}
+	least := slices.MinFunc(last, func(a, b Pulse) int { return cmp.Compare(a.Waiting, b.Waiting) })
+	why, fix := n.shortOfCPU(last)
+	return []Problem{{
+		Kind:  KindOverload,
+		Level: Bad,
+		Text: fmt.Sprintf("%s is overloaded: %s wait for %s", v.short[n.Name],
+			several(least.Waiting, "process", "processes"), several(least.Schedulers, "scheduler", "schedulers")),
+		many: "are overloaded",
+		Note: "overloaded",
+		Why:  why,
+		Fix:  fix,
+		Run:  command("gonode top %s", n.Name),
+	}}
+}
+
+// shortOfCPU says why processes wait for CPU time: the node uses all that it may have, or others use it.
+func (n *Node) shortOfCPU(pulses []Pulse) (why, fix string) {
+	first, last := pulses[0], pulses[len(pulses)-1]
+	used := float64(last.CPU-first.CPU) / float64(max(last.At.Sub(first.At), 1))
+	available := float64(last.Schedulers)
+	isLimited := n.Look.CPUs > 0 && n.Look.CPUs < available
+	if isLimited {
+		available = n.Look.CPUs
+	}
+	switch {
+	case first.CPU > 0 && used < available/2:
+		return fmt.Sprintf("It gets only %.0f %% of the CPU time that it could use. Other programs on its host use the rest.",
+			100*used/available), "Look at the other programs on its host, or at other virtual machines."
+	case isLimited:
+		return fmt.Sprintf("Its container may use only %.2g CPUs, and there is more to do.", available),
+			"Raise the CPU limit, or see which processes are the busiest."
+	}
+	return "There is more to do than its CPUs can handle, so all its answers are late.",
+		"See which processes are the busiest."
+}
+
+// slowDisk finds a node on which a single operation on a file takes seconds.
+func slowDisk(v *view, n *Node) []Problem {
+	m := n.Look.SlowDisk
+	if m == nil {
+		return nil
+	}
+	return []Problem{{
+		Kind:  KindDisk,
+		Level: Warn,
+		Text:  "The disk of " + v.short[n.Name] + " is slow: " + Module(m.Name) + " waits for it",
+		many:  "have slow disks",
+		Note:  "slow disk",
+		Why:   "A single operation on a file has taken more than 2 s. Everything that has to be stored waits that long.",
+		Stack: frames(m.Stack),
+		Fix:   "Look at the disks of its host, for example with iostat -x, and at the limits of its volume.",
+	}}
+}

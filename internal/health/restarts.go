@@ -1,0 +1,103 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	// ManyRestarts is the number of restarts of a process that is a warning within five minutes, and bad within one.
+	ManyRestarts = 3
+
+	restartsTime = 5 * time.Minute
+	gaveUp       = "shutdown" // the reason of a supervisor whose children crash too often
+)
+
+// Restarts says how often a supervised process has restarted in some time.
+type Restarts struct {
+	Name   string    `json:"name"`
+	Count  int64     `json:"count"`
+	Reason string    `json:"reason,omitempty"` // the last one, with _ for everything but atoms; empty if unknown
+	Stack  []string  `json:"stack,omitempty"`  // at which it crashed
+	Begin  time.Time `json:"begin"`            // by our clock
+	End    time.Time `json:"end"`
+}
+
+// AddRestarts adds restarts that were counted between two times, and forgets old ones. Copies of n don't change.
+func (n *Node) AddRestarts(counted []Restarts, begin, end time.Time) {
+	n.Restarts = slices.DeleteFunc(slices.Clone(n.Restarts), func(r Restarts) bool {
+		return end.Sub(r.Begin) > restartsTime
+	})
+	for _, r := range counted {
+		r.Begin, r.End = begin, end
+		n.Restarts = append(n.Restarts, r)
+	}
+}
+
+// restartsWithin returns the processes that have restarted many times in the last d, the most first.
+func (n *Node) restartsWithin(d time.Duration) []Restarts {
+	last, _ := n.latest()
+	var sums []Restarts
+	for _, r := range n.Restarts {
+		if last.At.Sub(r.End) > d {
+			continue
+		}
+		i := slices.IndexFunc(sums, func(sum Restarts) bool { return sum.Name == r.Name })
+		if i < 0 {
+			sums = append(sums, r)
+			continue
+		}
+		sums[i].Count += r.Count
+		sums[i].End = r.End
+		if r.Reason != "" {
+			sums[i].Reason, sums[i].Stack = r.Reason, r.Stack
+		}
+	}
+	slices.SortFunc(sums, func(a, b Restarts) int {
+		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Name, b.Name))
+	})
+	return slices.DeleteFunc(sums, func(r Restarts) bool { return r.Count < ManyRestarts })
+}
+
+// restarts finds processes that crash again and again. It only names a supervisor if it doesn't know the child.
+func restarts(v *view, n *Node) []Problem {
+	const most = 3
+	all, lately := n.restartsWithin(restartsTime), n.restartsWithin(time.Minute)
+	if slices.ContainsFunc(all, func(r Restarts) bool { return r.Reason != gaveUp }) {
+		all = slices.DeleteFunc(all, func(r Restarts) bool { return r.Reason == gaveUp })
+	}
+	var found []Problem
+	for _, r := range all[:min(len(all), most)] {
+		p := Problem{
+			Kind:  KindRestarts,
+			Level: Warn,
+			Text: fmt.Sprintf("%s on %s has restarted %s times in %s", Module(r.Name), v.short[n.Name], count(r.Count),
+				duration(max(r.End.Sub(r.Begin), time.Second))),
+			many:  "restart " + Module(r.Name) + " again and again",
+			Note:  count(r.Count) + " restarts",
+			Why:   r.why(),
+			Stack: frames(r.Stack),
+			Fix:   "See the log of the node for the whole reason. If it crashes more often, its application may stop.",
+		}
+		if slices.ContainsFunc(lately, func(l Restarts) bool { return l.Name == r.Name }) {
+			p.Level = Bad
+		}
+		found = append(found, p)
+	}
+	return found
+}
+
+func (r Restarts) why() string {
+	switch r.Reason {
+	case "":
+		return "It crashes right after its start."
+	case "failed_to_start":
+		return "It fails to start, and its supervisor tries again."
+	case gaveUp:
+		return "This supervisor gives up, because a process below it or beside it crashes too often."
+	}
+	return "The last reason was " + strings.ReplaceAll(r.Reason, "Elixir.", "") + "."
+}

@@ -1,0 +1,150 @@
+package survey
+
+import (
+	"context"
+	"crypto/x509"
+	_ "embed" // for the programs
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"gonode/internal/evaluate"
+	"gonode/internal/health"
+	"gonode/internal/pace"
+)
+
+// maxScanned is the number of processes above which only gonode top looks at each of them.
+const maxScanned = 500000
+
+// The parts of the program that a look runs.
+var (
+	//go:embed tools.erl
+	toolsProgram []byte
+	//go:embed servers.erl
+	serversProgram []byte
+	//go:embed queues.erl
+	queuesProgram []byte
+	//go:embed supervisors.erl
+	supervisorsProgram []byte
+	//go:embed settings.erl
+	settingsProgram []byte
+	//go:embed look.erl
+	lookProgram []byte
+)
+
+// look asks all members the questions that cost something, if it is time.
+func (s *Survey) look(ctx context.Context) {
+	now := time.Now()
+	names := s.erlangNodes(func(n *known) bool { return !now.Before(n.look) })
+	pace.Each(len(names), atOnce, func(i int) { s.lookAt(ctx, names[i]) })
+}
+
+// erlangNodes returns the visible Erlang nodes that answer, and for which is returns true. It holds the lock meanwhile.
+func (s *Survey) erlangNodes(is func(*known) bool) (names []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for name, n := range s.nodes {
+		if !n.Hidden && !n.Foreign && n.since.IsZero() && is(n) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// lookAt asks one node the questions that cost something.
+func (s *Survey) lookAt(ctx context.Context, name string) {
+	begin := time.Now()
+	program := slices.Concat(toolsProgram, serversProgram, queuesProgram, supervisorsProgram, evaluate.KernelProgram,
+		settingsProgram, lookProgram)
+	variables := map[string]any{"Long": health.LongQueue, "Most": maxScanned}
+	var found scene
+	err := evaluate.Run(ctx, s.caller(name, lookTime), program, variables, &found)
+
+	look := found.read()
+	look.SlowDisk = s.findSlowDisk(ctx, name, found.Disk)
+	s.findStuck(ctx, name, look.Mailboxes)
+	look.At = time.Now()
+
+	s.with(name, func(n *known) {
+		n.look = begin.Add(n.stretch(lookEach) - quick) // so that it isn't just missed by a pulse
+		if err == nil {
+			n.Look = look
+			n.restarts.suspect(found.Restarting, begin)
+		}
+	})
+}
+
+// stretch returns the time between two looks at all processes of a node. A node with very many is asked less often than
+// usual, so that it spends about a thousandth of its time on this.
+func (n *known) stretch(usual time.Duration) time.Duration {
+	const many = 50000
+	return usual * time.Duration(max(min(n.processes(), maxScanned), many)) / many
+}
+
+// processes returns the number of processes that the node had last.
+func (n *known) processes() int64 {
+	if f := n.Figures(); f != nil {
+		return f.Processes
+	}
+	return 0
+}
+
+// scene is the answer of look.erl.
+type scene struct {
+	health.Look
+	Disk       []health.Mailbox // processes in an operation on a file
+	Restarting []supervisor
+	Groups     []struct{ Limit, Used, Stat string } // the files of control groups, from the own one up
+	Quotas     []string                             // of CPU time: "50000 100000", "max 100000" or "-1 100000"
+	Host       string                               // /proc/meminfo
+	Chains     []struct {                           // the certificates of the distribution
+		File string
+		DER  []byte
+	}
+}
+
+// read completes the part of the scene that consists of files.
+func (s *scene) read() *health.Look {
+	look := s.Look
+	look.Free = 1024 * entry(s.Host, "MemAvailable:")
+	for _, g := range s.Groups {
+		limit, err := strconv.ParseInt(strings.TrimSpace(g.Limit), 10, 64)
+		used, _ := strconv.ParseInt(strings.TrimSpace(g.Used), 10, 64)
+		if err != nil || limit > math.MaxInt64/2 { // "max", or a huge number in version 1
+			continue
+		}
+		// Linux takes back the pages of files that nobody has used for a while before it kills somebody.
+		used -= max(entry(g.Stat, "total_inactive_file"), entry(g.Stat, "inactive_file"))
+		look.Container = health.Usage{Used: max(used, 0), Limit: limit}
+		look.Free = min(look.Free, limit-look.Container.Used)
+		break
+	}
+	for _, text := range s.Quotas {
+		var quota, period float64
+		_, err := fmt.Sscan(text, &quota, &period)
+		isLimit := err == nil && quota > 0 && period > 0
+		if isLimit && (look.CPUs == 0 || quota/period < look.CPUs) {
+			look.CPUs = quota / period
+		}
+	}
+	for _, c := range s.Chains {
+		if parsed, err := x509.ParseCertificate(c.DER); err == nil {
+			look.Certificates = append(look.Certificates, health.Certificate{File: c.File, End: parsed.NotAfter})
+		}
+	}
+	return &look
+}
+
+// entry returns the number behind a word at the beginning of a line, or 0.
+func entry(text, word string) int64 {
+	for line := range strings.Lines(text) {
+		if fields := strings.Fields(line); len(fields) > 1 && fields[0] == word {
+			n, _ := strconv.ParseInt(fields[1], 10, 64)
+			return n
+		}
+	}
+	return 0
+}

@@ -1,0 +1,52 @@
+%% Reads what contract.Top describes: the first Lines processes in an Order. It counts reductions twice, Wait milliseconds apart.
+Text = fun(Format, Term) -> unicode:characters_to_binary(io_lib:format(Format, Term)) end,
+Function = fun({M, F, A}) -> Text("~tp:~tp/~b", [M, F, A]); (_) -> <<>> end,
+
+%% The native functions of lists are much faster here than a list comprehension.
+Each = fun(Item) ->
+               Pids = lists:delete(self(), processes()),
+               lists:zip(Pids, lists:zipwith(fun erlang:process_info/2, Pids, lists:duplicate(length(Pids), Item)))
+       end,
+Before = case Wait of 0 -> #{}; _ -> maps:from_list(Each(reductions)) end,
+timer:sleep(Wait),
+After = case Wait of 0 -> #{}; _ -> maps:from_list(Each(reductions)) end,
+Done = fun(Pid) ->
+               case {maps:get(Pid, After, undefined), maps:get(Pid, Before, undefined)} of
+                   {{_, Now}, {_, Then}} -> Now - Then;
+                   {{_, Now}, _} -> Now;
+                   _ -> 0
+               end
+       end,
+
+%% The memory of a process doesn't include large binaries, which several processes may share.
+Shared = fun(Binaries) ->
+                 {_, Sizes, Keepers} = lists:unzip3(Binaries),
+                 AtLeastOne = lists:zipwith(fun erlang:max/2, Keepers, lists:duplicate(length(Keepers), 1)),
+                 lists:sum(lists:zipwith(fun erlang:'div'/2, Sizes, AtLeastOne))
+         end,
+Keys = case Order of
+           <<"reductions">> ->
+               Busy = maps:to_list(After) -- maps:to_list(Before),
+               lists:usort([{Done(Pid), Pid} || {Pid, _} <- Busy ++ lists:sublist(maps:to_list(After), Lines)]);
+           <<"messages">> -> [{Messages, Pid} || {Pid, {_, Messages}} <- Each(message_queue_len)];
+           <<"memory">> ->
+               [{case Binaries of [] -> Memory; _ -> Memory + Shared(Binaries) end, Pid}
+                || Pid <- lists:delete(self(), processes()), [{_, Memory}, {_, Binaries}] <- [process_info(Pid, [memory, binary])]]
+       end,
+Rows = [#{pid => Text("~p", [Pid]), name => case Registered of [] -> <<>>; _ -> Text("~tp", [Registered]) end,
+          initial => Function(proc_lib:translate_initial_call(Pid)), current => Function(Current),
+          reductions => Done(Pid), memory => Memory, binary => Shared(Binaries), messages => Messages}
+        || {_, Pid} <- lists:sublist(lists:reverse(lists:sort(Keys)), Lines),
+           [{_, Registered}, {_, Current}, {_, Memory}, {_, Binaries}, {_, Messages}]
+               <- [process_info(Pid, [registered_name, current_function, memory, binary, message_queue_len])]],
+{{input, In}, {output, Out}} = statistics(io),
+#{release => list_to_binary(erlang:system_info(otp_release)),
+  uptime => element(1, statistics(wall_clock)) / 1000,
+  processes => erlang:system_info(process_count),
+  limit => erlang:system_info(process_limit),
+  ports => erlang:system_info(port_count),
+  run_queue => statistics(run_queue),
+  memory => maps:from_list(erlang:memory()),
+  in => In,
+  out => Out,
+  busiest => Rows}.
