@@ -138,11 +138,11 @@ func openView(t *testing.T, seed *beam.Node) string {
 	ctx, cancel := context.WithCancel(context.Background())
 	var asking sync.WaitGroup
 	asking.Go(func() { s.Run(ctx) }) // ends with the test
-	server := httptest.NewServer(admin.View(func() admin.Members {
+	server := httptest.NewServer(admin.ViewWith(func() admin.Members {
 		s.Watched()
 		found, gone, asked := s.Cluster()
 		return admin.Describe(seed.Name(), found, gone, asked)
-	}))
+	}, s))
 	t.Cleanup(func() {
 		server.Close()
 		cancel()
@@ -198,4 +198,10 @@ func TestPage(t *testing.T) {
 		kind := filepath.Ext(*picture)
 		dark.picture(strings.TrimSuffix(*picture, kind) + "-dark" + kind)
 	}
+
+	p.until(shows("#history", "web3"))
+	require.True(t, eval[bool](p, `document.querySelector("#inside").hidden`), "nobody has asked")
+	p.click(`#nodes a[href="#web3%40127.0.0.1"]`)
+	p.until(shows("#inside", "Shop.Orders"))
+	p.until(shows("#inside", "Largest ETS tables"))
 }

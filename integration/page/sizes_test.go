@@ -1,6 +1,7 @@
 package page
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -43,6 +44,7 @@ func healthy(size int) health.Cluster {
 		n := health.Node{Name: fmt.Sprintf("%s%d@10.0.%d.%d", role, numbers[role], i/250, i%250+4)}
 		for ago := range 4 {
 			n.Pulses = append(n.Pulses, health.Pulse{
+				Heaps: 210e6, Binaries: 80e6, Tables: 40e6,
 				At:         now.Add(time.Duration(ago-4) * 5 * time.Second),
 				Started:    now.Add(-140 * time.Hour),
 				CPU:        time.Hour + time.Duration(ago)*time.Duration(1+random.IntN(2))*time.Second,
@@ -67,7 +69,8 @@ func healthy(size int) health.Cluster {
 	return c
 }
 
-// sick returns made-up answers of a cluster in which a process is stuck, and, if it is large enough, RabbitMQ is split.
+// sick returns made-up answers of a cluster in which a process is stuck. In some sizes, a connection or a node is
+// missing, or RabbitMQ is split.
 func sick(size int) health.Cluster {
 	c := healthy(size)
 	stuck := &c.Nodes[min(3, size-1)]
@@ -77,6 +80,12 @@ func sick(size int) health.Cluster {
 	for i := range stuck.Pulses {
 		stuck.Pulses[i].Memory = 1210e6
 		stuck.Pulses[i].Started = time.Now().Add(-19 * time.Minute)
+	}
+	if size == 3 || size == 12 {
+		c.Gaps = []health.Gap{{Nodes: []string{c.Nodes[0].Name}, Others: []string{c.Nodes[1].Name}}}
+	}
+	if size == 12 || size == 60 {
+		c.Nodes[5] = health.Node{Name: c.Nodes[5].Name, Missing: "connection refused"}
 	}
 	if size > 12 {
 		servers := c.Nodes[size-3:]
@@ -96,11 +105,50 @@ func describe(c health.Cluster) admin.Members {
 // made returns what the page of a sick cluster shows.
 func made(size int) admin.Members { return describe(sick(size)) }
 
+// madeSource makes up the last hour of a cluster, and what is inside its nodes.
+type madeSource struct {
+	list func() admin.Members
+}
+
+func (*madeSource) Dismiss(string) bool { return false }
+
+// Trends lets long mailboxes begin to grow 19 minutes ago, and the memory with them.
+func (s *madeSource) Trends() health.Trends {
+	random := rand.New(rand.NewPCG(2, 3))
+	trends := health.Trends{Step: 60, Nodes: map[string][]health.Point{}}
+	for _, m := range s.list().Members {
+		for ago := int64(59); ago >= 0 && m.Figures != nil; ago-- {
+			part := max(0, 19-ago)
+			trends.Nodes[m.Node] = append(trends.Nodes[m.Node], health.Point{
+				Time:    time.Now().Truncate(time.Minute).Unix() - 60*ago,
+				CPU:     5 + 6*random.Float64(),
+				Memory:  400e6 + (m.Figures.Memory-400e6)*part/19 + random.Int64N(20e6),
+				Mailbox: m.Figures.Mailbox * part / 19,
+			})
+		}
+	}
+	return trends
+}
+
+func (*madeSource) Inside(context.Context, string) (health.Inside, error) {
+	found := health.Inside{At: time.Now()}
+	for i := range int64(10) {
+		name := []string{"Shop.Orders", "code_server", "<0.31337.2> ShopWeb.CheckoutLive.PaymentComponent:mount/3"}[i%3]
+		p := health.Process{Name: name, Memory: 90e6 >> i, Binaries: 40e6 >> (3 * i), Work: 2e6 >> i}
+		found.Largest = append(found.Largest, p)
+		found.Busiest = append(found.Busiest, p)
+		found.Tables = append(found.Tables, health.Table{Name: "Elixir.Shop.Sessions", Owner: "Elixir.Shop.Cache", Bytes: 30e6 >> i})
+		found.Queues = append(found.Queues, health.Queue{Name: "amq.gen-JzTY20BRgKO-HjmUJj0wLg", Host: "/", Ready: 300000 >> i})
+	}
+	return found, nil
+}
+
 // serveMade serves the page of a cluster that members describes, or nothing while that fails.
 func serveMade(t *testing.T, members func() (admin.Members, error)) string {
 	t.Helper()
 	mux := http.NewServeMux()
-	mux.Handle("/", admin.View(func() admin.Members { c, _ := members(); return c }))
+	list := func() admin.Members { c, _ := members(); return c }
+	mux.Handle("/", admin.ViewWith(list, &madeSource{list: list}))
 	mux.HandleFunc("/members", func(w http.ResponseWriter, _ *http.Request) {
 		c, err := members()
 		if err != nil {
@@ -138,28 +186,65 @@ func TestSizes(t *testing.T) {
 		long.Nodes[i].Name = fmt.Sprintf("shop@shop-backend-7d9f8b6c5-%05d.shop.production.svc.cluster.local", i)
 	}
 	long.Nodes[7].Missing = "connection refused"
-	for name, c := range map[string]admin.Members{
-		"1": describe(healthy(1)), "5": describe(healthy(5)), "5-sick": made(5), "12-sick": made(12), "40-sick": made(40), "500-sick": made(500),
-		"long-names": describe(long),
-	} {
+	clusters := map[string]admin.Members{"500-sick": made(500), "long-names": describe(long)}
+	for _, size := range []int{1, 3, 12, 60} {
+		clusters[fmt.Sprint(size)] = describe(healthy(size))
+		clusters[fmt.Sprint(size, "-sick")] = made(size)
+	}
+	screens := []screen{
+		{name: "phone", width: 360, height: 740, scale: 2}, {name: "laptop", width: 1280, height: 800},
+		{name: "large-dark", width: 1920, height: 1080, dark: true},
+	}
+	if *pictures != "" { // the colors change no sizes
+		screens = append(screens, screen{name: "phone-dark", width: 360, height: 740, scale: 2, dark: true},
+			screen{name: "laptop-dark", width: 1280, height: 800, dark: true})
+	}
+	for name, c := range clusters {
 		url := serveMade(t, always(c))
-		for _, s := range []screen{
-			{name: "phone", width: 360, height: 740, scale: 2}, {name: "phone-dark", width: 360, height: 740, scale: 2, dark: true},
-			{name: "laptop", width: 1280, height: 800}, {name: "laptop-dark", width: 1280, height: 800, dark: true},
-			{name: "large", width: 1920, height: 1080},
-		} {
+		for _, s := range screens {
 			t.Run(s.name+" "+name, func(t *testing.T) {
 				p := chrome.open(t, url, s)
 				p.until(drawn)
-				if *pictures != "" {
-					p.picture(filepath.Join(*pictures, fmt.Sprintf("%s-%s.png", s.name, name)))
-				}
-				require.Empty(t, eval[[]string](p, clashes), "labels")
-				require.LessOrEqual(t, eval[int64](p, "document.documentElement.scrollWidth"), s.width)
-				require.Empty(t, eval[[]string](p, wide), "sections that are too narrow for what they show")
+				p.until(shows("#history", "The last hour"))
+				p.isReadable(s, s.name+"-"+name)
+
+				p.script(`location.hash = document.querySelector("#history a").hash`)
+				p.until(`!document.querySelector("#inside").textContent.includes("Looking") && !document.querySelector("#details").hidden`)
+				p.isReadable(s, s.name+"-"+name+"-clicked")
 			})
 		}
 	}
+}
+
+// isReadable requires that nothing overlaps or sticks out.
+func (p *tab) isReadable(s screen, name string) {
+	p.t.Helper()
+	if *pictures != "" {
+		p.picture(filepath.Join(*pictures, name+".png"))
+	}
+	require.Empty(p.t, eval[[]string](p, clashes), "labels")
+	require.LessOrEqual(p.t, eval[int64](p, "document.documentElement.scrollWidth"), s.width)
+	require.Empty(p.t, eval[[]string](p, wide), "sections that are too narrow for what they show")
+}
+
+// TestMissingLines draws only the connections that are missing. On a phone, names keep the end that tells them apart.
+func TestMissingLines(t *testing.T) {
+	chrome := startBrowser(t)
+	lines := func(c health.Cluster) []string {
+		p := chrome.open(t, serveMade(t, always(describe(c))), screen{width: 360, height: 740})
+		p.until(drawn)
+		require.False(t, eval[bool](p, `document.querySelector(".ring") !== null`))
+		return eval[[]string](p, `[...document.querySelectorAll("#drawing text")].map(text => text.textContent)`)
+	}
+	require.Empty(t, lines(healthy(4)))
+
+	c := healthy(4)
+	c.Gaps = []health.Gap{{Nodes: []string{c.Nodes[0].Name}, Others: []string{c.Nodes[1].Name}}}
+	require.Equal(t, []string{"web1", "web2", "not connected"}, lines(c))
+
+	c = healthy(4)
+	c.Nodes[0] = health.Node{Name: "shop-01HQ3Z8VJ5N7K2M4P6R8T0W1X3@10.0.1.150", Missing: "connection refused"}
+	require.Regexp(t, `^….*@10\.0\.1\.150$`, lines(c)[0])
 }
 
 // TestUse finds a node in a large cluster with the keyboard alone.

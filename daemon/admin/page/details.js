@@ -1,24 +1,26 @@
 // The selected node or problem: why, what to do, and its figures beside those of nodes with the same task.
 
 import { clock, duration, element, link, linkTo, milliseconds, number, percent, size } from "./dom.js"
+import { course } from "./history.js"
 
 export const shown = 7 // problems in the list; the others are folded
 
 // details returns two lists of elements, so that the first one stays as it is while figures change: people copy commands from it.
-export function details(cluster, { node, kind }) {
+export function details(cluster, trends, { node, kind }) {
   const m = cluster.members.find(m => m.node === node)
   const mine = cluster.problems.filter(p => p.nodes.includes(node) || !node && p.kind === kind)
   const chosen = mine.find(p => p.kind === kind) ?? mine[0]
-  const p = chosen?.each?.find(one => one.nodes[0] === node) ?? chosen
-  const others = mine.filter(p => p !== chosen)
+  const alike = mine.filter(p => p.kind === chosen.kind) // they have the same link
+  const own = alike.flatMap(p => p.each?.filter(one => one.nodes[0] === (node || p.nodes[0])) ?? p)
+  const others = mine.filter(p => !alike.includes(p))
   const advice = [element("h2", {}, m?.node ?? node ?? "")]
-  if (p) advice.push(...explain(p, cluster.problems.indexOf(chosen) >= shown || p !== chosen))
+  if (chosen) advice.push(...own.flatMap(p => explain(p, own.length > 1 || p !== chosen || cluster.problems.indexOf(p) >= shown)))
   else if (node && !m) advice.push(element("p", { class: "soft" }, "This node isn't connected."))
   else if (m?.figures) advice.push(element("p", { class: "soft" }, "No problem was found on this node."))
   if (others.length > 0) {
     advice.push(element("h3", {}, "Also"), element("ul", {}, ...others.map(p => element("li", {}, element("a", { href: linkTo(node, p.kind) }, p.text)))))
   }
-  return [advice, m ? [...figures(m, cluster), ...facts(m, cluster)] : []]
+  return [advice, m ? [...course(trends, node), ...figures(m, cluster), ...facts(m, cluster)] : []]
 }
 
 // explain repeats the sentence only if it isn't in the list beside it.

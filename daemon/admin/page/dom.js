@@ -18,6 +18,14 @@ function fill(made, attributes, children) {
   return made
 }
 
+const ruler = document.createElement("canvas").getContext("2d")
+
+// fontOf returns something that measures text in the font of the page, in a style such as "600 14px".
+export function fontOf(style) {
+  ruler.font = `${style} ${getComputedStyle(document.body).fontFamily}`
+  return ruler
+}
+
 // linkTo returns the address that selects a node, and perhaps one of its problems. It is part of the page's, so that it can be shared.
 export const linkTo = (node, kind) => "#" + encodeURIComponent(node) + (kind ? "/" + kind : "")
 
@@ -30,6 +38,7 @@ export const percent = n => n === undefined ? "" : `${Math.round(n)} %`
 
 // size formats a number of bytes: "402 MB", "1.2 GB".
 export function size(bytes) {
+  if (bytes < 1e6) return `${Math.round(bytes / 1e3)} kB`
   const mb = bytes / 1e6
   return mb < 1000 ? `${mb < 10 ? mb.toFixed(1) : Math.round(mb)} MB` : `${(mb / 1000).toFixed(mb < 10000 ? 1 : 0)} GB`
 }

@@ -1,6 +1,7 @@
-// The nodes of the cluster: a few as a ring with their connections, more as a list for each task.
+// The nodes of the cluster: up to three as a ring with their connections, more as a list for each task.
 
-import { element, linkTo, percent, shape, size } from "./dom.js"
+import { cuts, pairsApart } from "./cuts.js"
+import { element, fontOf, linkTo, percent, shape, size } from "./dom.js"
 
 const crowd = 120 // nodes from which on the healthy ones have no names
 
@@ -20,7 +21,7 @@ export function nodes(section, cluster, selected, found) {
   const worst = problemOf(cluster.problems)
   const all = cluster.members.map(m => ({ ...m, problem: worst.get(m.node), faded: found && !found.has(m.node) }))
   const width = section.clientWidth - 34
-  return all.length <= 12 && ring(all, cluster, selected, width) || groups(all, selected)
+  return all.length <= 3 && ring(all, cluster, selected, width) || [cuts(cluster, width), ...groups(all, selected)].filter(Boolean)
 }
 
 const collator = new Intl.Collator("en", { numeric: true })
@@ -40,12 +41,10 @@ function attributes(m, selected) {
 // name returns what a node is called. People have to look for a missing one, so they need its full name.
 const name = m => m.status === "up" ? m.label : m.node
 
-const ruler = document.createElement("canvas").getContext("2d")
-
 // ring returns nothing if the names don't fit.
 function ring(all, cluster, selected, width) {
-  ruler.font = "600 14px " + getComputedStyle(document.body).fontFamily
-  const height = all.length === 1 ? 110 : Math.min(400, 150 + all.length * 34)
+  const ruler = fontOf("600 14px")
+  const height = all.length === 1 ? 110 : 150 + all.length * 20
   const middle = { x: width / 2, y: height / 2 }
   const widths = all.map(m => Math.max(ruler.measureText(name(m)).width, ruler.measureText(note(m)).width))
   const reach = { x: Math.min(width / 2 - Math.max(...widths) / 2 - 8, height * 0.75), y: all.length === 1 ? 0 : height / 2 - 54 }
@@ -56,18 +55,18 @@ function ring(all, cluster, selected, width) {
   const boxes = spots.map(({ x, y }, i) => ({ x, y: y < middle.y ? y - 22 : y + 34, width: widths[i] }))
   const clash = boxes.some((a, i) => boxes.some((b, j) => i < j && Math.abs(a.x - b.x) < (a.width + b.width) / 2 + 12 && Math.abs(a.y - b.y) < 40))
   if (clash || reach.x < 40) return
-  const apart = apartIn(cluster)
-  let mesh = "", cuts = ""
+  const apart = (a, b) => pairsApart(cluster).some(({ nodes, others }) => nodes.includes(a) && others.includes(b) || nodes.includes(b) && others.includes(a))
+  let mesh = "", broken = ""
   for (let i = 0; i < all.length; i++) {
     for (let j = i + 1; j < all.length; j++) {
       if (all[i].status !== "up" || all[j].status !== "up" || all[i].kind === "hidden" || all[j].kind === "hidden") continue
       const line = `M${at(spots[i])}L${at(spots[j])}`
-      if (apart(all[i].node, all[j].node)) cuts += line
+      if (apart(all[i].node, all[j].node)) broken += line
       else mesh += line
     }
   }
   return [shape("svg", { class: "ring", viewBox: `0 0 ${width} ${height}`, width, height, role: "presentation" },
-    shape("path", { class: "mesh", d: mesh }), shape("path", { class: "cut", d: cuts }),
+    shape("path", { class: "mesh", d: mesh }), shape("path", { class: "cut", d: broken }),
     ...all.map((m, i) => {
       const { x, y } = spots[i], above = y < middle.y && all.length > 1
       return shape("a", attributes(m, selected), shape("title", {}, m.node), mark(m, x, y),
@@ -87,17 +86,6 @@ function note(m) {
   if (m.problem) return m.problem.note
   if (!m.figures) return m.kind === "self" ? "this node" : m.kind === "hidden" ? "hidden" : ""
   return [percent(m.figures.cpu), size(m.figures.memory)].filter(Boolean).join(" · ")
-}
-
-// apartIn returns a function that tells whether two nodes aren't connected, or each keep their own data.
-function apartIn({ gaps, problems }) {
-  const pairs = new Set()
-  const add = (nodes, others) => {
-    for (const a of nodes) for (const b of others) pairs.add(a + " " + b).add(b + " " + a)
-  }
-  for (const gap of gaps ?? []) add(gap.nodes, gap.others)
-  for (const { sides = [] } of problems) sides.forEach((side, i) => add(side, sides.slice(i + 1).flat()))
-  return (a, b) => pairs.has(a + " " + b)
 }
 
 // groups lists the nodes with the same task together.

@@ -3,14 +3,20 @@
 import { callRow, callRows } from "./calls.js"
 import { columns, details, shown as listed } from "./details.js"
 import { clock, duration, element, link, linkTo } from "./dom.js"
+import { overview } from "./history.js"
+import { inside } from "./inside.js"
 import { byName, nodes } from "./nodes.js"
 
 const interval = 2000 // between requests, in milliseconds
+const trendsInterval = 10000
 const patience = 8000 // time limit for a response, in milliseconds
 
 const $ = id => document.getElementById(id)
 
 let cluster // the latest response
+let trends = { nodes: {} }, trendsAsked = 0
+let inquiry = {} // of the node that was clicked on
+let dwelling // a timer, so that the keys can pass nodes without asking each
 let lost // when it stopped coming
 let order // of the table: a column, or undefined for problems first
 
@@ -19,26 +25,45 @@ function selected() {
   const [node, kind] = location.hash.slice(1).split("/")
   const worst = cluster.problems[0]
   try {
-    if (node || kind) return { node: decodeURIComponent(node), kind }
+    if (node || kind) return { node: decodeURIComponent(node), kind, clicked: true }
   } catch {
     // not one of our links
   }
   return { node: worst?.nodes[0], kind: worst?.kind }
 }
 
-// Requests. There is one at a time.
+// Requests.
+
+async function get(path, limit = patience) {
+  const answer = await fetch(path, { signal: AbortSignal.timeout(limit) })
+  if (!answer.ok) throw new Error(await answer.text())
+  return answer.json()
+}
+
+// inquire asks what is inside a node. That costs the node a look at all its processes, so it isn't repeated unless somebody asks.
+async function inquire({ node, figures }) {
+  const own = inquiry = { node, figures }
+  try {
+    own.found = await get(`inside/${encodeURIComponent(node)}`, 2 * patience)
+  } catch (error) {
+    own.error = `It can't be looked into: ${error.message}`
+  }
+  show()
+}
 
 let timer
 
 async function refresh() {
   clearTimeout(timer)
   try {
-    const answer = await fetch("members", { signal: AbortSignal.timeout(patience) })
-    if (!answer.ok) throw new Error(await answer.text())
-    const next = await answer.json()
+    const next = await get("members")
     next.members = [...next.members, ...next.gone ?? []].sort(byName)
     cluster = next
     lost = undefined
+    if (Date.now() - trendsAsked >= trendsInterval || Object.keys(trends.nodes).length === 0) {
+      trendsAsked = Date.now()
+      trends = await get("history").catch(() => trends)
+    }
   } catch {
     lost ??= Date.now()
   }
@@ -81,16 +106,25 @@ function show() {
   if (!shown.problems) $("members").querySelector("details").open = count <= 12
   const now = selected()
   put($("problems"), problems(now))
-  const [advice, figures] = now.node || now.kind ? details(cluster, now) : [[], []]
+  const [advice, figures] = now.node || now.kind ? details(cluster, trends, now) : [[], []]
   $("details").hidden = advice.length === 0
   if (!$("details").firstChild) $("details").append(element("div", { class: "advice" }), element("div", { class: "figures" }))
   put($("details").firstChild, advice)
   put($("details").lastChild, figures)
   put($("changes").querySelector("ol"), cluster.changes.map(change =>
     element("li", {}, element("time", { datetime: change.time }, clock(change.time)), element("a", { href: linkTo(change.nodes[0]) }, change.text))))
+  showInside(now)
   list()
   put($("calls").querySelector("tbody"), callRows(cluster.calls ?? []).map(callRow))
   $("calls").hidden = (cluster.calls ?? []).length === 0
+}
+
+function showInside(now) {
+  const m = now.clicked && cluster.members.find(m => m.node === now.node && m.status === "up" && m.figures)
+  $("inside").hidden = !m
+  if (!m) return
+  if (inquiry.node !== m.node && !dwelling) inquire(m)
+  put($("inside"), inside(m, inquiry.node === m.node ? inquiry : {}))
 }
 
 // problems returns a link for each problem, the worst first.
@@ -107,11 +141,14 @@ function problems(now) {
   return more.length > 0 ? [...links, element("details", {}, element("summary", {}, `${more.length} more`), ...more)] : links
 }
 
-// list shows the nodes, and the table of their figures.
+// list shows the nodes, their lines, and the table of their figures.
 function list() {
   const text = $("search").value.trim().toLowerCase()
   const found = text ? new Set(cluster.members.map(m => m.node).filter(name => name.toLowerCase().includes(text))) : undefined
   put($("nodes"), nodes($("nodes"), cluster, selected().node, found))
+  const lines = overview(trends, cluster, found)
+  $("history").hidden = lines.length === 0
+  put($("history"), lines)
   const worst = new Set(cluster.problems.flatMap(p => p.nodes))
   const value = m => order === undefined ? worst.has(m.node) + 2 * (m.status !== "up") : m.figures && columns[order][1](m.figures) || 0
   const rows = cluster.members.filter(m => !found || found.has(m.node)).toSorted((a, b) => value(b) - value(a))
@@ -134,6 +171,13 @@ const links = () => [...document.querySelectorAll(".problem, .node")].filter(a =
 
 addEventListener("hashchange", () => {
   if (!cluster) return
+  clearTimeout(dwelling)
+  dwelling = setTimeout(() => {
+    dwelling = undefined
+    show()
+    if (innerWidth > 900 && !selected().kind) $("inside").scrollIntoView({ block: "nearest" })
+  }, 300)
+  inquiry = {}
   show()
   if (innerWidth <= 900) $("details").scrollIntoView({ block: "nearest" })
 })
@@ -169,6 +213,10 @@ document.addEventListener("keydown", event => {
   }
 })
 document.addEventListener("click", async event => {
+  if (event.target.dataset?.again !== undefined) {
+    inquiry = {}
+    show()
+  }
   const node = event.target.dataset?.dismiss
   if (!node) return
   await fetch(`gone/${encodeURIComponent(node)}`, { method: "DELETE" })

@@ -1,0 +1,48 @@
+// The connections that are missing. Those that are there need no line.
+
+import { fontOf, shape } from "./dom.js"
+
+const most = 5 // lines
+const rowHeight = 46
+
+// pairsApart returns the pairs of lists of nodes that aren't connected, or each keep their own data.
+export function pairsApart({ gaps, problems }) {
+  const splits = problems.flatMap(({ sides = [] }) => sides.slice(0, -1).map((side, i) => ({ nodes: side, others: sides.slice(i + 1).flat(), split: true })))
+  return [...splits, ...gaps ?? []]
+}
+
+// cuts returns a drawing with a broken line for each missing node and each pair of groups that is apart, or nothing.
+export function cuts(cluster, width) {
+  const labels = new Map(cluster.members.map(m => [m.node, m.label]))
+  const up = cluster.members.filter(m => m.status === "up" && m.kind !== "hidden").map(m => m.node)
+  const group = nodes => nodes.length > 2 ? [`${labels.get(nodes[0]) ?? nodes[0]} and ${nodes.length - 1} others`, `${nodes.length} nodes`] :
+    [nodes.map(node => labels.get(node) ?? node).join(" and ")]
+  const rows = [
+    ...pairsApart(cluster).map(({ nodes, others, split }) => [group(nodes), group(others), split ? "split" : "not connected"]),
+    ...cluster.members.filter(m => m.status !== "up" && up.length > 0).map(m => [[m.node, withoutDomain(m.node)], group(up), "missing"]),
+  ].slice(0, most)
+  if (rows.length === 0) return
+
+  width = Math.min(width, 560)
+  const height = rows.length * rowHeight
+  return shape("svg", { id: "drawing", viewBox: `0 0 ${width} ${height}`, width, height }, ...rows.flatMap(([left, right, what], i) => {
+    const y = i * rowHeight + 30
+    return [
+      shape("text", { x: 0, y: y - 14 }, fit(left, 0.56 * width)), shape("text", { class: "right", x: width, y: y - 14 }, fit(right, 0.4 * width)),
+      shape("path", { class: "cut", d: `M6 ${y}H${width - 6}` }),
+      shape("circle", { cx: 6, cy: y, r: 5 }), shape("circle", { cx: width - 6, cy: y, r: 5 }),
+      shape("text", { class: "what", x: width / 2, y: y + 5 }, what),
+    ]
+  }))
+}
+
+const withoutDomain = node => node.replace(/(@[^.]*[a-z][^.]*)\..*$/i, "$1")
+
+// fit returns the first of the texts that fits. Otherwise it keeps the end of the last one, which tells nodes apart.
+function fit(texts, width) {
+  const ruler = fontOf("14px")
+  const fits = text => ruler.measureText(text).width <= width
+  let end = texts.at(-1)
+  while (end.length > 1 && !fits("…" + end)) end = end.slice(1)
+  return texts.find(fits) ?? "…" + end
+}

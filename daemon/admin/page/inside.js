@@ -1,0 +1,45 @@
+// What is inside the node that was clicked on: who holds its memory, and who does its work.
+
+import { clock, element, number, size } from "./dom.js"
+
+// inside returns the elements for a member. answer has the response in found or an error, and neither while it is awaited.
+export function inside(m, answer) {
+  const { found, error } = answer
+  const title = element("div", { class: "title" }, element("h2", {}, `Inside ${m.label}`),
+    found && element("span", { class: "soft" }, `at ${clock(found.at)}`),
+    (found || error) && element("button", { type: "button", "data-again": "" }, "Ask again"))
+  if (!found) return [title, element("p", { class: "soft" }, error ?? "Looking at its processes")]
+
+  const isErlang = Boolean(answer.figures.memory_parts)
+  return [title, isErlang && memory(answer.figures), element("div", { class: "lists" },
+    list("Longest queues", found.queues, ["Ready", "Unacked", "Consumers"],
+      q => [q.host === "/" ? q.name : `${q.name} (${q.host})`, number(q.ready), number(q.unacknowledged), number(q.consumers)]),
+    list("Largest processes", found.largest, ["Memory", isErlang ? "Binaries" : "Messages"],
+      p => [p.name, size(p.memory + p.binaries), isErlang ? size(p.binaries) : number(p.messages)]),
+    list("Busiest processes", found.busiest, [isErlang ? "Reductions/s" : "Received/s", "Messages"],
+      p => [p.name, number(p.work), number(p.messages)]),
+    list("Largest ETS tables", found.tables, ["Owner", "Memory"], t => [elixir(t.name), elixir(t.owner), size(t.bytes)]),
+  )].filter(Boolean)
+}
+
+const elixir = name => name.replace(/^Elixir\./, "")
+
+function list(title, items, heads, cells) {
+  if (!items?.length) return false
+  const row = ([name, ...values]) => element("tr", {}, element("th", { scope: "row", title: name }, name),
+    ...values.map((value, i) => element("td", heads[i] === "Owner" ? { class: "words", title: value } : {}, value)))
+  return element("table", {}, element("thead", {}, element("tr", {}, ...[title, ...heads].map(head => element("th", { scope: "col" }, head)))),
+    element("tbody", {}, ...items.map(cells).map(row)))
+}
+
+// memory returns a bar with the parts of the memory.
+function memory({ memory: total, memory_parts: { processes, binaries, ets } }) {
+  const parts = [["processes", processes], ["binaries", binaries], ["ETS", ets], ["code and the rest", Math.max(0, total - processes - binaries - ets)]]
+  const bar = parts.map(([, bytes]) => {
+    const part = element("i")
+    part.style.flexGrow = bytes / total
+    return part
+  })
+  return element("div", { class: "memory" }, element("div", { class: "bar" }, ...bar),
+    element("ul", {}, ...parts.map(([name, bytes]) => element("li", {}, element("i"), `${size(bytes)} ${name}`))))
+}
