@@ -68,11 +68,13 @@ func (j *syncLog) Write(b []byte) (int, error) {
 	return j.all.Write(b)
 }
 
-func (j *syncLog) count(what string) int {
+func (j *syncLog) String() string {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return strings.Count(j.all.String(), what)
+	return j.all.String()
 }
+
+func (j *syncLog) count(what string) int { return strings.Count(j.String(), what) }
 
 // Code of the program that panics or ends its goroutine fails only the call: the caller gets an answer at once, the
 // worker is free again, and the failure is counted and logged. That holds for functions, for the methods that decode

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"bytes"
 	"context"
 	"log/slog"
 	"strings"
@@ -82,7 +81,7 @@ func TestPermissionsOfServices(t *testing.T) {
 
 // TestCheckPermissions shows which patterns are errors: those that differ from a right one by a slip.
 func TestCheckPermissions(t *testing.T) {
-	var log bytes.Buffer
+	var log syncLog
 	n := start(t, "shop@127.0.0.1", freeport.Get(), func(cfg *Config) {
 		cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
 	})
@@ -103,14 +102,15 @@ func TestCheckPermissions(t *testing.T) {
 		{"prices:set", "", `pattern=prices:set hint="did you mean prices:get?"`},
 		{"math:*", "", "pattern=math:*"},
 	} {
-		log.Reset()
+		before := len(log.String())
 		err := n.CheckPermissions([]Permission{{}, {Functions: strings.Fields(tt.patterns)}})
 		if tt.misspelled == "" {
 			require.NoError(t, err)
 		} else {
 			require.EqualError(t, err, tt.misspelled)
 		}
-		require.Equal(t, tt.logged != "", strings.Contains(log.String(), "pattern="), tt.patterns)
-		require.Contains(t, log.String(), tt.logged)
+		logged := log.String()[before:]
+		require.Equal(t, tt.logged != "", strings.Contains(logged, "pattern="), tt.patterns)
+		require.Contains(t, logged, tt.logged)
 	}
 }
