@@ -212,8 +212,8 @@ func (n *Node) startProcesses(context.Context) (err error) {
 		return err
 	}
 	for _, name := range n.cfg.EventNames {
-		if err := n.ergo.StartSystem(gen.Atom(name), events.NewServer(&n.hub)); err != nil {
-			return err
+		if err := n.ergo.KeepServer(gen.Atom(name), events.NewServer(&n.hub)); err != nil {
+			return fmt.Errorf("start the process %s: %w", name, err)
 		}
 	}
 	return nil

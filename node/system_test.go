@@ -37,7 +37,7 @@ func TestSystemProcesses(t *testing.T) {
 			require.NoError(t, b.Runtime().Kill(own))
 			require.Eventually(t, func() bool {
 				next, err := b.Runtime().ProcessPID(name)
-				return err == nil && next != own && b.ergo.IsSystem(next) && b.Health() == nil
+				return err == nil && next != own && b.processes.IsServer(next) && b.Health() == nil
 			}, patience, time.Millisecond)
 		})
 	}

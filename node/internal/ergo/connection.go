@@ -110,7 +110,7 @@ func (c *connection) SendAlias(from gen.PID, to gen.Alias, _ gen.MessageOptions,
 // send sends a message from a process. It never blocks event servers, because they also serve other nodes.
 func (c *connection) send(sig *dist.Signal) error {
 	sig.Kind = dist.KindSend
-	if c.runtime.IsSystem(sig.From) {
+	if c.runtime.table.IsServer(sig.From) {
 		return c.conn.Post(sig)
 	}
 	return c.conn.Send(context.Background(), sig)

@@ -32,7 +32,7 @@ func (r *Runtime) Start(name gen.Atom, target Hosted, raw bool) (gen.PID, error)
 	return r.spawn(name, &hosted{runtime: r, name: name, target: target, raw: raw})
 }
 
-// Seal makes Start and StartSystem fail from now on.
+// Seal makes Start and KeepServer fail from now on.
 func (r *Runtime) Seal() {
 	r.spawning.Lock()
 	defer r.spawning.Unlock()

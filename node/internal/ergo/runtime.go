@@ -37,7 +37,6 @@ type Runtime struct {
 	spawned  atomic.Uint64 // number of calls of spawn
 	spawning sync.RWMutex  // read-locked to start a process, so that none is started after Seal
 	sealed   bool
-	system   sync.Map // has the pids of the warden and of all processes that StartSystem has started
 
 	mu       sync.RWMutex
 	kept     map[gen.Atom]*keeper
@@ -53,7 +52,7 @@ func (r *Runtime) Attach(table *process.Table, others *peers.Peers) error {
 	if err != nil {
 		return err
 	}
-	r.system.Store(pid, nil)
+	table.Add(pid, server{actors{r}}, Decoded)
 	_, err = r.Network().GetNode(local)
 	return err
 }

@@ -16,8 +16,8 @@ type keeper struct {
 	pid   gen.PID // of the latest process; used only by the warden after Keep has returned
 }
 
-// Keep calls start, which starts a process with Start or StartSystem, and registers it under name. It calls start again
-// whenever the process has ended, until Seal.
+// Keep calls start, which starts a process and registers it under name. It calls start again whenever
+// the process has ended, until Seal.
 func (r *Runtime) Keep(name gen.Atom, start func() (gen.PID, error)) error {
 	pid, err := start()
 	if err != nil {
@@ -122,28 +122,24 @@ func (r *Runtime) Health() error {
 	return nil
 }
 
-// StartSystem starts a process that serves all nodes, under a name, and keeps it running. Signals of other processes
-// can't end it.
-func (r *Runtime) StartSystem(name gen.Atom, factory gen.ProcessFactory) error {
-	err := r.Keep(name, func() (gen.PID, error) {
+// KeepServer starts an actor that serves all nodes, under a name, and keeps it running.
+func (r *Runtime) KeepServer(name gen.Atom, factory gen.ProcessFactory) error {
+	return r.Keep(name, func() (gen.PID, error) {
 		pid, err := r.spawn(name, factory())
-		if err == nil {
-			r.system.Store(pid, nil)
-			err = r.watchName(name)
+		if err != nil {
+			return pid, err
 		}
-		return pid, err
+		_ = actors{r}.Watch(pid) // if it has ended already, the name is free
+		r.table.Add(pid, server{actors{r}}, Decoded)
+		return pid, r.watchName(name)
 	})
-	if err != nil {
-		return fmt.Errorf("start the process %s: %w", string(name), err)
-	}
-	return nil
 }
 
-// IsSystem implements process.Processes.
-func (r *Runtime) IsSystem(pid gen.PID) bool {
-	_, ok := r.system.Load(pid)
-	return ok
-}
+// server passes the signals to an actor that serves all nodes. It implements process.Server.
+type server struct{ actors }
+
+func (server) Lasts()     {}
+func (server) ServesAll() {}
 
 // warden is the process that Ergo notifies when other processes end. It also puts messages of any type into their
 // mailboxes.
@@ -155,6 +151,7 @@ type warden struct {
 func (w *warden) HandleMessage(_ gen.PID, message any) error {
 	switch down := message.(type) {
 	case gen.MessageDownPID:
+		w.runtime.table.Remove(down.PID)
 		w.runtime.table.Ended(down.PID, down.Reason)
 	case gen.MessageDownProcessID:
 		w.runtime.restart(down.ProcessID.Name, down.Reason)

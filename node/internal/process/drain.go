@@ -62,10 +62,10 @@ func (t *Table) sinceMonitor() time.Duration {
 	return time.Since(t.began) - time.Duration(t.drain.lastMonitor.Load())
 }
 
-// isHidden reports whether a process is invisible for new callers of the peer, because the node is draining. System
-// processes stay visible, and so does the node itself, which grants locks.
+// isHidden reports whether a process is invisible for new callers of the peer, because the node is draining. Lasting
+// ones stay visible, and so does the node itself, which grants locks.
 func (t *Table) isHidden(c *peers.Conn, pid gen.PID) bool {
-	if !t.Draining() || c.IsSelf() || pid == t.self || t.cfg.Processes.IsSystem(pid) {
+	if !t.Draining() || c.IsSelf() || pid == t.self {
 		return false
 	}
 	_, lasts := t.entry(pid).Target.(Lasting)

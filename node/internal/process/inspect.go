@@ -42,7 +42,7 @@ func (t *Table) Relatives(pid gen.PID) (all Relatives) {
 
 // State returns what module sys would show of a service or a Mailbox. For other processes, it returns nil.
 func (t *Table) State(pid gen.PID) (state map[string]string) {
-	if a := t.entry(pid); a.Target != nil { // it replies at once
+	if a := t.entry(pid); !a.isActor() { // it replies at once
 		a.Inspect(t.NewInbound(t.self, pid, nil, time.Time{}, func(reply any, _ error) error {
 			state, _ = reply.(map[string]string)
 			return nil

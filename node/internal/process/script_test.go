@@ -489,7 +489,6 @@ func (h worldProcesses) Whereis(name gen.Atom) (gen.PID, bool) {
 
 func (h worldProcesses) NameOf(pid gen.PID) gen.Atom { return gen.Atom(h.nameOf(pid)) }
 func (h worldProcesses) Exists(pid gen.PID) bool     { return h.targets[h.nameOf(pid)] != nil }
-func (h worldProcesses) IsSystem(gen.PID) bool       { return false }
 func (h worldProcesses) Deliver(Message) error       { return gen.ErrProcessUnknown }
 func (h worldProcesses) Call(in *Inbound)            { in.Drop(gen.ErrProcessUnknown) }
 func (h worldProcesses) Exit(Exit) error             { return gen.ErrProcessUnknown }

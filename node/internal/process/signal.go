@@ -245,7 +245,7 @@ func (t *Table) decode(receiver gen.PID, message *any, c *peers.Conn) error {
 // an actor: these expect the value itself.
 func (t *Table) Convert(receiver gen.PID, value *any) error {
 	switch a := t.entry(receiver); {
-	case a.Target == nil:
+	case a.isActor():
 		return nil
 	case a.raw:
 		var raw etf.Raw
@@ -287,7 +287,7 @@ func (t *Table) Exit(e Exit) {
 
 // MayStop reports whether other nodes may end a process of this node, as sys:terminate/2 does.
 func (t *Table) MayStop(pid gen.PID) bool {
-	return pid != t.self && !t.cfg.Processes.IsSystem(pid)
+	return pid != t.self && !t.IsServer(pid)
 }
 
 // Stop ends a process of this node with a reason, if MayStop allows it.

@@ -95,6 +95,12 @@ type entry struct {
 	clock *atomic.Int64 // see Trace
 }
 
+// isActor reports whether Ergo handles the messages of the process. Only a Server among those has an entry.
+func (e entry) isActor() bool {
+	_, isServer := e.Target.(Server)
+	return e.Target == nil || isServer
+}
+
 // Add makes target the receiver of all signals to a process. raw is true if the target decodes its messages itself.
 // Remove the target when the process has ended.
 func (t *Table) Add(pid gen.PID, target Target, raw bool) {
@@ -112,6 +118,12 @@ func (t *Table) Remove(pid gen.PID) {
 
 // Has reports whether a process was added.
 func (t *Table) Has(pid gen.PID) bool { return t.entry(pid).Target != nil }
+
+// IsServer reports whether a process was added with a Server.
+func (t *Table) IsServer(pid gen.PID) bool {
+	_, is := t.entry(pid).Target.(Server)
+	return is
+}
 
 // entry returns what Add has added for a process. Its field Target is nil if that is nothing.
 func (t *Table) entry(pid gen.PID) entry {

@@ -34,6 +34,12 @@ type Lasting interface {
 	Lasts()
 }
 
+// Server is the Target of an actor that serves all nodes. Their signals can't end it, and it never waits for them.
+type Server interface {
+	Lasting
+	ServesAll()
+}
+
 // Message is a message to a process.
 type Message struct {
 	From, To gen.PID  // zero if unknown
@@ -97,9 +103,6 @@ type Processes interface {
 
 	// Exists reports whether there is such a process.
 	Exists(gen.PID) bool
-
-	// IsSystem reports whether a process serves all nodes. These can't end it, and can use it until the node ends.
-	IsSystem(gen.PID) bool
 
 	// Watch makes sure that Table.Ended is called when the process ends. It fails if it has ended already.
 	Watch(gen.PID) error
