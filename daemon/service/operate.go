@@ -82,7 +82,7 @@ func (r *runner) operate(
 		o.systemd.Watch(watchCtx, func() bool { n.Nodes(); return true })
 	})
 	o.stopping = sync.OnceFunc(func() {
-		o.told(o.systemd.Stopping())
+		o.logNotifyError(o.systemd.Stopping())
 		if ctx.Err() != nil {
 			reason := context.Cause(ctx).Error()
 			logger.Info("the program ends", "reason", reason, "calls", n.Stats().Unfinished())
@@ -133,7 +133,7 @@ func (o *operations) announce(ctx context.Context, n *node.Node) {
 	cancel()
 	extending.Wait() // so that Ready sets the last status
 	o.isReady.Store(true)
-	o.told(o.systemd.Ready(fmt.Sprintf("%s listens at %s", n.Name(), n.Addr())))
+	o.logNotifyError(o.systemd.Ready(fmt.Sprintf("%s listens at %s", n.Name(), n.Addr())))
 }
 
 // await waits until the cluster of n has formed. It waits up to limit, or forever if limit is negative. The error is
@@ -160,8 +160,8 @@ func (o *operations) await(ctx context.Context, n *node.Node, limit time.Duratio
 	return nil
 }
 
-// told logs the error of a notification to systemd.
-func (o *operations) told(err error) {
+// logNotifyError logs the error of a notification to systemd.
+func (o *operations) logNotifyError(err error) {
 	if err != nil {
 		o.logger.Warn("could not notify systemd", "error", err)
 	}
@@ -173,12 +173,12 @@ func (o *operations) reload(f func() error) {
 		_ = f() // it is logged
 		return
 	}
-	o.told(o.systemd.Reloading())
+	o.logNotifyError(o.systemd.Reloading())
 	status := "configuration reloaded"
 	if err := f(); err != nil {
 		status = fmt.Sprintf("configuration not reloaded: %v", err)
 	}
-	o.told(o.systemd.Ready(status))
+	o.logNotifyError(o.systemd.Ready(status))
 }
 
 // stop stops the services. Hooks may first handle queued events, for up to hookTime.
