@@ -17,6 +17,7 @@ require (
 	github.com/google/uuid v1.6.0
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/miekg/dns v1.1.73
+	github.com/rabbitmq/amqp091-go v1.17.0
 	github.com/samber/mo v1.16.0
 	github.com/shopspring/decimal v1.4.0
 	github.com/stretchr/testify v1.12.1

@@ -45,15 +45,20 @@ func (v server) finds(t *testing.T, node string, words ...string) {
 
 // page returns what gonode open shows after it has looked at all nodes.
 func (v server) page(node string) (shown admin.Members, err error) {
-	out, err := v.sh(`gonode open ` + node + ` > /tmp/page 2> /dev/null & trap "kill -INT $!; wait" EXIT
-		for i in $(seq 300); do
-			page=$(wget -qO- "$(cat /tmp/page)members") && case $page in *"Checked: "*) echo "$page"; exit; esac
-			sleep 0.1
-		done; exit 1`)
+	out, err := v.opened(node, "members", "Checked: ")
 	if err != nil {
 		return shown, err
 	}
 	return shown, json.Unmarshal([]byte(out), &shown)
+}
+
+// opened runs gonode open until the response for a path has these words, and returns it.
+func (v server) opened(node, path, words string) (string, error) {
+	return v.sh(`gonode open ` + node + ` > /tmp/page 2> /dev/null & trap "kill -INT $!; wait" EXIT
+		for i in $(seq 300); do
+			page=$(wget -qO- "$(cat /tmp/page)` + path + `") && case $page in *'` + words + `'*) printf %s "$page"; exit; esac
+			sleep 0.1
+		done; exit 1`)
 }
 
 // TestFullContainer shows that gonode finds a node whose container has hardly any memory left.

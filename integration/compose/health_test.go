@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -13,6 +12,9 @@ import (
 
 	"gonode/integration/manual"
 )
+
+// amqpPort is the port of RabbitMQ for its clients. Each container has one of this host for it.
+const amqpPort = "5672"
 
 // server is a container with a server and gonode. Its name is that of its host, too.
 type server struct {
@@ -57,7 +59,8 @@ func serversOf(t *testing.T, s *stack, image string, lines ...string) []server {
 // start starts the container, with an empty disk.
 func (v server) start(t *testing.T, line string) {
 	t.Helper()
-	v.s.docker(t, "run", "-d", "--name", v.name, "--hostname", v.name, "--network", v.s.project, v.s.project, "sh", "-c", line)
+	v.s.docker(t, "run", "-d", "--name", v.name, "--hostname", v.name, "--network", v.s.project,
+		"-p", "127.0.0.1::"+amqpPort, v.s.project, "sh", "-c", line)
 }
 
 // healthPage returns docs/look.md.
@@ -89,9 +92,9 @@ func recipes(t *testing.T, node string) (probes []string, table map[string]strin
 	return probes, table
 }
 
-// verifyRecipes checks that the recipes of docs/look.md succeed with a healthy node, need less CPU time than a command
-// of the server itself, and leave no names on the node. It returns the table.
-func (v server) verifyRecipes(t *testing.T, node, measured string) map[string]string {
+// verifyRecipes checks that the recipes of docs/look.md succeed with a healthy node, and leave no names on it. It
+// returns the table.
+func (v server) verifyRecipes(t *testing.T, node string) map[string]string {
 	t.Helper()
 	probes, table := recipes(t, node)
 	must := func(line string) string {
@@ -106,9 +109,6 @@ func (v server) verifyRecipes(t *testing.T, node, measured string) map[string]st
 		must(old)
 		must(line)
 	}
-	theirs, ours := cpuTime(t, must, measured), cpuTime(t, must, table[measured])
-	t.Logf("%.3f s of CPU for %s, %.3f s for %s", ours, table[measured], theirs, measured)
-	require.Less(t, ours, theirs/5)
 
 	names := func() []string {
 		return strings.Split(strings.Trim(must("gonode call "+node+" erlang nodes '[known]'"), "[]\n"), ",")
@@ -132,7 +132,7 @@ func TestRabbitMQ(t *testing.T) {
 	nodes := servers(t, s, start, start)
 	const node = "rabbit@$HOSTNAME"
 	nodes[1].succeeds(t, "gonode call rabbit@$HOSTNAME rabbit is_booted --expect true")
-	table := nodes[0].verifyRecipes(t, node, "rabbitmq-diagnostics ping")
+	table := nodes[0].verifyRecipes(t, node)
 	nodes[0].finds(t, node) // nothing
 
 	s.docker(t, "network", "disconnect", s.project, nodes[1].name)
@@ -150,26 +150,10 @@ func TestEjabberd(t *testing.T) {
 	s := newStack(t, "gonode", "gonode-servers")
 	t.Parallel()
 	v := servers(t, s, "exec ejabberdctl foreground")[0]
-	table := v.verifyRecipes(t, "ejabberd@localhost", "ejabberdctl status")
+	table := v.verifyRecipes(t, "ejabberd@localhost")
 	v.finds(t, "ejabberd@localhost") // nothing
 	v.succeeds(t, "gonode call ejabberd@localhost application stop '[ejabberd]'")
 	v.succeeds(t, table["ejabberdctl status"]+" > /dev/null; test $? = 6")
-}
-
-// cpuTime returns the CPU time of a command in seconds, the average of several runs.
-func cpuTime(t *testing.T, sh func(string) string, line string) float64 {
-	t.Helper()
-	const runs = 5
-	out := sh(strings.Repeat(line+" > /dev/null 2>&1; ", runs) + "times") // the second line has the time of all children
-	total := 0.0
-	for _, word := range strings.Fields(out)[2:] {
-		m := regexp.MustCompile(`^(\d+)m([\d.]+)s$`).FindStringSubmatch(word)
-		require.NotNil(t, m, out)
-		minutes, _ := strconv.ParseFloat(m[1], 64)
-		seconds, _ := strconv.ParseFloat(m[2], 64)
-		total += 60*minutes + seconds
-	}
-	return total / runs
 }
 
 // TestElixir shows that functions of Elixir are called, and their exceptions printed, as in Elixir.

@@ -28,13 +28,6 @@ func TestRemediesRabbitMQ(t *testing.T) {
 	complete()
 	nodes[0].finds(t, node) // nothing
 
-	// What the server itself writes for a queue with so many messages, so that nobody has to send them.
-	nodes[1].succeeds(t, `gonode eval rabbit@$HOSTNAME 'Queue = {resource, <<"/">>, queue, <<"orders">>},
-			rabbit_core_metrics:queue_stats(Queue, 300000, 0, 300000, 0), rabbit_core_metrics:queue_stats(Queue, [{consumers, 0}])'`)
-	nodes[0].finds(t, node, "wait in the queue orders, which has no consumer")
-	nodes[1].succeeds(t, `gonode eval rabbit@$HOSTNAME '[ets:delete(Table, {resource, <<"/">>, queue, <<"orders">>})
-			|| Table <- [queue_metrics, queue_coarse_metrics]]'`)
-
 	s.docker(t, "rm", "-f", nodes[2].name)
 	nodes[2].start(t, start)
 	nodes[0].follow(t, node, "stranger")

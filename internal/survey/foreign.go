@@ -16,20 +16,20 @@ type goNode struct {
 }
 
 // askGo asks a node that isn't an Erlang node.
-func (s *Survey) askGo(ctx context.Context, name string) (told goNode) {
-	if s.ask(ctx, name, call{"erlang", "nodes", nil, pulseTime}, &told.sees) != nil {
-		return told
+func (s *Survey) askGo(ctx context.Context, name string) (answer goNode) {
+	if s.ask(ctx, name, call{"erlang", "nodes", nil, pulseTime}, &answer.sees) != nil {
+		return answer
 	}
-	told.look = &health.Look{}
-	_ = s.ask(ctx, name, call{"net_kernel", "get_net_ticktime", nil, pulseTime}, &told.look.Settings.TickTime)
+	answer.look = &health.Look{}
+	_ = s.ask(ctx, name, call{"net_kernel", "get_net_ticktime", nil, pulseTime}, &answer.look.Settings.TickTime)
 
 	begin := time.Now()
 	var f contract.Figures
 	if s.ask(ctx, name, call{contract.Module, contract.FiguresFunc, nil, pulseTime}, &f) != nil {
-		return told
+		return answer
 	}
 	end := time.Now()
-	told.pulse = &health.Pulse{
+	answer.pulse = &health.Pulse{
 		At:         end,
 		Clock:      clockAhead(f.Clock, begin, end),
 		Started:    end.Add(-time.Duration(f.Uptime) * time.Millisecond),
@@ -40,5 +40,5 @@ func (s *Survey) askGo(ctx context.Context, name string) (told goNode) {
 		Memory:     f.Memory,
 		Services:   f.Services,
 	}
-	return told
+	return answer
 }

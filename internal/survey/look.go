@@ -42,12 +42,12 @@ func (s *Survey) look(ctx context.Context) {
 	pace.Each(len(names), atOnce, func(i int) { s.lookAt(ctx, names[i]) })
 }
 
-// erlangNodes returns the visible Erlang nodes that answer, and for which is returns true. It holds the lock meanwhile.
-func (s *Survey) erlangNodes(is func(*known) bool) (names []string) {
+// erlangNodes returns the visible Erlang nodes that answer and fit. It calls fits with the lock held.
+func (s *Survey) erlangNodes(fits func(*known) bool) (names []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for name, n := range s.nodes {
-		if !n.Hidden && !n.Foreign && n.since.IsZero() && is(n) {
+		if !n.Hidden && !n.Foreign && n.since.IsZero() && fits(n) {
 			names = append(names, name)
 		}
 	}
@@ -60,7 +60,7 @@ func (s *Survey) lookAt(ctx context.Context, name string) {
 	program := slices.Concat(toolsProgram, serversProgram, queuesProgram, supervisorsProgram, evaluate.KernelProgram,
 		settingsProgram, lookProgram)
 	variables := map[string]any{"Long": health.LongQueue, "Most": maxScanned}
-	var found scene
+	var found lookAnswer
 	err := evaluate.Run(ctx, s.caller(name, lookTime), program, variables, &found)
 
 	look := found.read()
@@ -92,8 +92,8 @@ func (n *known) processes() int64 {
 	return 0
 }
 
-// scene is the answer of look.erl.
-type scene struct {
+// lookAnswer is the answer of look.erl.
+type lookAnswer struct {
 	health.Look
 	Disk       []health.Mailbox // processes in an operation on a file
 	Restarting []supervisor
@@ -106,8 +106,8 @@ type scene struct {
 	}
 }
 
-// read completes the part of the scene that consists of files.
-func (s *scene) read() *health.Look {
+// read completes the part of the lookAnswer that consists of files.
+func (s *lookAnswer) read() *health.Look {
 	look := s.Look
 	look.Free = 1024 * entry(s.Host, "MemAvailable:")
 	for _, g := range s.Groups {

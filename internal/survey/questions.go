@@ -21,11 +21,11 @@ const (
 type question struct {
 	module, function gen.Atom
 	arguments        etf.List
-	result           func(r *reading) any // returns a pointer
+	result           func(r *pulseAnswer) any // returns a pointer
 }
 
-// reading has the answers to pulse.
-type reading struct {
+// pulseAnswer has the answers to pulse.
+type pulseAnswer struct {
 	health.Pulse
 	clock  int64  // of the machine, in microseconds
 	own    int64  // the time within the node, in microseconds
@@ -43,25 +43,25 @@ func info(key gen.Atom) etf.List { return etf.List{key} }
 // pulse are the questions that cost nothing: no process has to answer them, and the time for them doesn't depend on how
 // much the node does. Only the seed is asked the last one.
 var pulse = []question{
-	{"erlang", "system_info", info("atom_count"), func(r *reading) any { return &r.Atoms.Used }},
-	{"erlang", "system_info", info("atom_limit"), func(r *reading) any { return &r.Atoms.Limit }},
-	{"erlang", "system_info", info("process_count"), func(r *reading) any { return &r.Processes.Used }},
-	{"erlang", "system_info", info("process_limit"), func(r *reading) any { return &r.Processes.Limit }},
-	{"erlang", "system_info", info("port_count"), func(r *reading) any { return &r.Ports.Used }},
-	{"erlang", "system_info", info("port_limit"), func(r *reading) any { return &r.Ports.Limit }},
-	{"erlang", "system_info", info("schedulers_online"), func(r *reading) any { return &r.Schedulers }},
-	{"erlang", "statistics", info("total_run_queue_lengths"), func(r *reading) any { return &r.Waiting }},
-	{"erlang", "memory", etf.List{}, func(r *reading) any { return &r.memory }},
-	{"os", "system_time", info("microsecond"), func(r *reading) any { return &r.clock }},
-	{"erlang", "system_time", info("microsecond"), func(r *reading) any { return &r.own }},
-	{"erlang", "monotonic_time", etf.List{}, func(r *reading) any { return &r.now }},
-	{"erlang", "system_info", info("start_time"), func(r *reading) any { return &r.start }},
-	{"erlang", "convert_time_unit", etf.List{1, gen.Atom("second"), gen.Atom("native")}, func(r *reading) any {
+	{"erlang", "system_info", info("atom_count"), func(r *pulseAnswer) any { return &r.Atoms.Used }},
+	{"erlang", "system_info", info("atom_limit"), func(r *pulseAnswer) any { return &r.Atoms.Limit }},
+	{"erlang", "system_info", info("process_count"), func(r *pulseAnswer) any { return &r.Processes.Used }},
+	{"erlang", "system_info", info("process_limit"), func(r *pulseAnswer) any { return &r.Processes.Limit }},
+	{"erlang", "system_info", info("port_count"), func(r *pulseAnswer) any { return &r.Ports.Used }},
+	{"erlang", "system_info", info("port_limit"), func(r *pulseAnswer) any { return &r.Ports.Limit }},
+	{"erlang", "system_info", info("schedulers_online"), func(r *pulseAnswer) any { return &r.Schedulers }},
+	{"erlang", "statistics", info("total_run_queue_lengths"), func(r *pulseAnswer) any { return &r.Waiting }},
+	{"erlang", "memory", etf.List{}, func(r *pulseAnswer) any { return &r.memory }},
+	{"os", "system_time", info("microsecond"), func(r *pulseAnswer) any { return &r.clock }},
+	{"erlang", "system_time", info("microsecond"), func(r *pulseAnswer) any { return &r.own }},
+	{"erlang", "monotonic_time", etf.List{}, func(r *pulseAnswer) any { return &r.now }},
+	{"erlang", "system_info", info("start_time"), func(r *pulseAnswer) any { return &r.start }},
+	{"erlang", "convert_time_unit", etf.List{1, gen.Atom("second"), gen.Atom("native")}, func(r *pulseAnswer) any {
 		return &r.second
 	}},
-	{"prim_file", "read_file", etf.List{[]byte("/proc/self/stat")}, func(r *reading) any { return etf.OK(&r.stat) }},
-	{"erlang", "nodes", info("visible"), func(r *reading) any { return &r.visible }},
-	{"erlang", "nodes", info("hidden"), func(r *reading) any { return &r.hidden }},
+	{"prim_file", "read_file", etf.List{[]byte("/proc/self/stat")}, func(r *pulseAnswer) any { return etf.OK(&r.stat) }},
+	{"erlang", "nodes", info("visible"), func(r *pulseAnswer) any { return &r.visible }},
+	{"erlang", "nodes", info("hidden"), func(r *pulseAnswer) any { return &r.hidden }},
 }
 
 // arguments returns the arguments of a lists:zipwith3 that calls all functions natively. It loads no module, unlike
@@ -77,8 +77,8 @@ func arguments(questions []question) []any {
 }
 
 // read reads the answers to questions, which were asked at begin. What a node doesn't know stays zero.
-func read(answers []etf.Raw, questions []question, begin, end time.Time) reading {
-	r := reading{Pulse: health.Pulse{At: end}}
+func read(answers []etf.Raw, questions []question, begin, end time.Time) pulseAnswer {
+	r := pulseAnswer{Pulse: health.Pulse{At: end}}
 	for i, answer := range answers[:min(len(answers), len(questions))] {
 		_ = answer.Unmarshal(questions[i].result(&r))
 	}

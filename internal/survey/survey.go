@@ -323,15 +323,15 @@ func (s *Survey) changed(c health.Change) {
 }
 
 // askPulse asks one node the cheap questions and remembers the answers. It reports whether the node has answered.
-func (s *Survey) askPulse(ctx context.Context, name string, questions []question) (reading, bool) {
+func (s *Survey) askPulse(ctx context.Context, name string, questions []question) (pulseAnswer, bool) {
 	begin := time.Now()
 	if !s.due(name, begin) {
-		return reading{}, false
+		return pulseAnswer{}, false
 	}
 	var answers []etf.Raw
 	err := s.ask(ctx, name, call{"lists", "zipwith3", arguments(questions), pulseTime}, &answers)
 	if ctx.Err() != nil {
-		return reading{}, false
+		return pulseAnswer{}, false
 	}
 	end := time.Now()
 	s.mu.Lock()
@@ -344,10 +344,10 @@ func (s *Survey) askPulse(ctx context.Context, name string, questions []question
 	n.Missing = ""
 	if isAnswer(err) {
 		s.mu.Unlock()
-		told := s.askGo(ctx, name)
+		answer := s.askGo(ctx, name)
 		s.mu.Lock()
-		if n.Look, n.Sees = told.look, told.sees; told.pulse != nil {
-			n.add(*told.pulse)
+		if n.Look, n.Sees = answer.look, answer.sees; answer.pulse != nil {
+			n.add(*answer.pulse)
 		}
 	}
 	_, unreachable := errors.AsType[*node.ConnectError](err)
@@ -373,7 +373,7 @@ func (s *Survey) askPulse(ctx context.Context, name string, questions []question
 			n.next = end.Add(min(end.Sub(n.since), time.Minute))
 		}
 	}
-	return reading{}, false
+	return pulseAnswer{}, false
 }
 
 func (s *Survey) due(name string, now time.Time) bool {

@@ -98,7 +98,7 @@ func TestContainer(t *testing.T) {
 		{"a limit", []group{{"", "", ""}, {"1000\n", "900\n", "anon 7\ninactive_file 300\n"}}, health.Usage{Used: 600, Limit: 1000}, 400},
 		{"a limit in version 1", []group{{"1000\n", "900\n", "inactive_file 0\ntotal_inactive_file 200"}}, health.Usage{Used: 700, Limit: 1000}, 300},
 	} {
-		look := (&scene{Groups: tt.groups, Host: host}).read()
+		look := (&lookAnswer{Groups: tt.groups, Host: host}).read()
 		require.Equal(t, tt.want, look.Container, tt.name)
 		require.Equal(t, tt.free, look.Free, tt.name)
 	}
@@ -111,7 +111,7 @@ func TestQuota(t *testing.T) {
 		0.05: {"5000 100000\n", "max 100000\n"},
 		1.5:  {"200000\n 100000\n", "150000\n 100000\n"},
 	} {
-		require.Equal(t, want, (&scene{Quotas: quotas}).read().CPUs, quotas)
+		require.Equal(t, want, (&lookAnswer{Quotas: quotas}).read().CPUs, quotas)
 	}
 }
 

@@ -1,0 +1,84 @@
+package compose
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+	"github.com/stretchr/testify/require"
+
+	"gonode/internal/health"
+)
+
+// TestQueues fills queues of RabbitMQ as a client does. One has no consumer, and that of the other never acknowledges.
+// Classic queues write statistics only if they are asked to, as by the plugin for management.
+func TestQueues(t *testing.T) {
+	for _, statistics := range []string{"none", "fine"} {
+		t.Run("statistics "+statistics, func(t *testing.T) { testQueues(t, statistics) })
+	}
+}
+
+func testQueues(t *testing.T, statistics string) {
+	eachServers(t, func(t *testing.T, s *stack, image string) {
+		const node = "rabbit@$HOSTNAME"
+		v := serversOf(t, s, image, `umask 077; echo monster > ~/.erlang.cookie; umask 022; mkdir -p /etc/rabbitmq
+			printf 'loopback_users = none\ncollect_statistics = `+statistics+`\n' > /etc/rabbitmq/rabbitmq.conf
+			RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="+sbwt none" exec rabbitmq-server`)[0]
+		v.boots(t, node, "rabbit is_booted")
+		conn, err := amqp.Dial("amqp://guest:guest@" + s.docker(t, "port", v.name, amqpPort))
+		require.NoError(t, err)
+		defer conn.Close()
+		ch, err := conn.Channel()
+		require.NoError(t, err)
+		for queue, messages := range map[string]int{"orders": health.LongQueue + 1000, "mail": health.LongQueue, "short": 3} {
+			kind := amqp.QueueTypeClassic
+			if queue == "short" {
+				kind = amqp.QueueTypeQuorum
+			}
+			_, err := ch.QueueDeclare(queue, true, false, false, false, amqp.Table{amqp.QueueTypeArg: kind})
+			require.NoError(t, err)
+			for range messages {
+				require.NoError(t, ch.Publish("", queue, false, false, amqp.Publishing{Body: []byte("x")}))
+			}
+		}
+		mails, err := ch.Consume("mail", "", false, false, false, false, nil)
+		require.NoError(t, err)
+		for range health.LongQueue {
+			<-mails
+		}
+		v.finds(t, node, "51,000 messages on rabbit wait in the queue orders, which has no consumer",
+			"50,000 messages of the queue mail on rabbit aren't acknowledged")
+
+		want := []health.Queue{
+			{Name: "orders", Host: "/", Ready: 51000},
+			{Name: "mail", Host: "/", Unacknowledged: 50000, Consumers: 1},
+			{Name: "short", Host: "/", Ready: 3},
+		}
+		var inside health.Inside
+		out, err := v.opened(node, "inside/"+node, `"ready": 3,`)
+		require.NoError(t, err)
+		require.NoError(t, json.Unmarshal([]byte(out), &inside))
+		require.Equal(t, want, inside.Queues)
+	})
+}
+
+// TestShortOfCPU tells a node whose container has a small limit from one whose neighbours use the CPU.
+func TestShortOfCPU(t *testing.T) {
+	s := newStack(t, "gonode", "gonode-servers")
+	t.Parallel()
+	nodes := servers(t, s, "exec erl -noinput +S 1 -setcookie monster -sname shop", "exec sleep 100000")
+	shop, operator := nodes[0], nodes[1]
+	gonode := func(command string) string {
+		return fmt.Sprintf("GONODE_COOKIE=monster gonode %s shop@%s", command, shop.name)
+	}
+	operator.succeeds(t, gonode("ping"))
+	operator.succeeds(t, gonode("eval")+" '[spawn(fun Loop() -> Loop() end) || _ <- lists:seq(1, 5)]'")
+
+	s.docker(t, "update", "--cpus", "0.1", shop.name)
+	operator.succeeds(t, gonode("doctor")+" | grep 'Its container may use only 0.1 CPUs'")
+
+	s.docker(t, "update", "--cpus", "1", "--cpuset-cpus", "0", shop.name)
+	s.docker(t, "exec", "-d", shop.name, "sh", "-c", "for i in 1 2 3 4 5; do (while :; do :; done) & done; wait")
+	operator.succeeds(t, gonode("doctor")+" | grep 'Other programs on its host use the rest'")
+}
