@@ -65,10 +65,13 @@ fuzz: ## Run every fuzz test for FUZZTIME (10s)
 		done; \
 	done
 
-bench: ## Compare the speed of a Go node and an Erlang node; see docs/performance.md
-	@$(OTP) 27
-	@echo "The nodes share all cores:"; $(GO) run ./integration/bench -run 'round_trip$$|call|small|echo|binary'
-	@echo "Each node has a core, as if it was on a host of its own:"; $(GO) run ./integration/bench -cores
+bench: ## Compare a Go node with other nodes, a port, HTTP and gRPC; see docs/performance.md
+	@$(OTP) 27 foreign
+	@integration/require.sh gcc gcc libc6-dev && integration/require.sh javac default-jdk-headless
+	@echo "The nodes share all cores:"; $(GO) run ./integration/bench -peers go,loop,c,java
+	@echo "Each node has a core, as if it was on a host of its own:"; $(GO) run ./integration/bench -cores -peers go,loop,c,java,beamtls,gotls -run 'round_trip$$|call|small|echo|binary'
+	@if docker info > /dev/null 2>&1; then echo "Health checks:"; GONODE_TEST=docker $(GO) -C integration/compose test -run '^TestCheckCost$$' -check-runs 30; \
+	else echo "Health checks aren't measured without a Docker engine."; fi
 
 image: ## Build the container image gonode
 	@GO="$(GO)" integration/images.sh gonode

@@ -1,8 +1,8 @@
 #!/bin/bash
 # otp.sh installs Erlang/OTP releases for the tests side by side, without changing the system.
 #
-#   otp.sh [VERSION...]   install releases: 23 25 27 29, elixir, which uses 27, and faketime, a library that changes clocks
-#                         (default: all)
+#   otp.sh [VERSION...]   install releases: 23 25 27 29, elixir, which uses 27, faketime, a library that changes clocks, and
+#                         foreign, the libraries for nodes in C and Java (default: all)
 #   otp.sh --any          print a release to test with: that of the system's Erlang if it is 25 or later, otherwise 27, which is installed.
 #                         The exit code is 3 if that isn't possible on this system, and 1 if it fails.
 #   otp.sh --dir          print the directory
@@ -36,7 +36,8 @@ suite_of() {
     27 | elixir) SUITE=trixie SUITE_PACKAGES="libssl3t64 libcap2 libzstd1" ;;
     29) SUITE=forky SUITE_PACKAGES="libssl3t64 libsctp1 libzstd1" ;;
     faketime) SUITE=bullseye ;;                 # the C library of every newer release can load it
-    *) die "unknown version $1 (want 23, 25, 27, 29, elixir or faketime)" 2 ;;
+    foreign) SUITE=bookworm ;;                  # newer ones can't be linked with the C library of Debian 12
+    *) die "unknown version $1 (want 23, 25, 27, 29, elixir, faketime or foreign)" 2 ;;
   esac
 }
 
@@ -54,6 +55,7 @@ is_installed() {
   local top=$DIR/otp$1
   if [ "$1" = elixir ]; then [ -x "$DIR/elixir/iex" ]; return; fi
   if [ "$1" = faketime ]; then [ -f "$DIR/faketime/libfaketime.so.1" ]; return; fi
+  if [ "$1" = foreign ]; then [ -f "$DIR/foreign/usr/share/java/OtpErlang.jar" ]; return; fi
   [ -f "$top/manifest" ] && [ "$(cat "$top/prefix" 2> /dev/null)" = "$top" ] && [ "$(release_of "$top/erl")" = "$1" ]
 }
 
@@ -179,6 +181,11 @@ install_faketime() {
   echo "faketime: installed in $top"
 }
 
+install_foreign() {
+  (unpack foreign "$DIR/foreign" erlang-dev erlang-jinterface)
+  echo "erl_interface and Jinterface: installed in $DIR/foreign"
+}
+
 # unpack VERSION DIR PACKAGE...
 unpack() {
   local dir=$2 tmp f
@@ -210,7 +217,7 @@ case ${1:-} in
   -*) sed -n '2,/^set/{/^set/!p}' "$0" >&2; exit 2 ;;
 esac
 
-[ $# -ge 1 ] || set -- 23 25 27 29 elixir faketime
+[ $# -ge 1 ] || set -- 23 25 27 29 elixir faketime foreign
 for version; do suite_of "$version"; done       # check all arguments first
 [ "$(uname -sm)" = "Linux x86_64" ] || die "this needs x86-64 Linux" 3
 mkdir -p "$DIR"; DIR=$(cd "$DIR" && pwd)
@@ -221,6 +228,7 @@ for version; do
   case $version in
     elixir) install_elixir ;;
     faketime) install_faketime ;;
+    foreign) install_foreign ;;
     *) install_release "$version" ;;
   esac
 done

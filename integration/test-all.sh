@@ -18,13 +18,7 @@ GO=${GO:-go}
 GOTEST=${GOTEST:-$GO test}
 export GONODE_TEST=all GOFLAGS="-buildvcs=false ${GOFLAGS:-}"
 
-# require PROGRAM PACKAGE...: installs Debian packages if a program is missing.
-require() {
-  command -v "$1" > /dev/null && return
-  shift
-  [ "$(id -u)" = 0 ] || { echo "test-all.sh: missing packages; install them with: apt-get install $*" >&2; return 1; }
-  apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends "$@"
-}
+require() { integration/require.sh "$@"; }
 
 race() {
   require gcc gcc libc6-dev &&
@@ -34,7 +28,7 @@ race() {
 
 erlang() {
   require gcc gcc libc6-dev && require ip iproute2 && require systemd-analyze systemd && require openssl openssl &&
-    require chromium chromium fonts-inter &&
+    require chromium chromium fonts-inter && require javac default-jdk-headless &&
   integration/otp.sh &&
   $GOTEST -race -count=1 -parallel 8 -timeout 40m ./integration ./integration/beam ./integration/demo ./integration/bench ./integration/page
 }
@@ -45,7 +39,7 @@ kubernetes() {
 }
 
 docker() {
-  $GOTEST -count=1 -timeout 20m ./integration/compose
+  $GOTEST -count=1 -timeout 30m ./integration/compose
 }
 
 user() {

@@ -93,6 +93,15 @@ func (l *Lab) Programs(release string) (string, error) {
 	return filepath.Dir(erl), err
 }
 
+// Foreign returns the folder with the libraries for nodes in C and Java.
+func (l *Lab) Foreign() (string, error) {
+	dir := filepath.Join(l.dir, "foreign", "usr")
+	if _, err := os.Stat(dir); err != nil {
+		return "", fmt.Errorf("erl_interface and Jinterface are missing: run `integration/otp.sh foreign`: %w", err)
+	}
+	return dir, nil
+}
+
 // helper returns a folder with the helper modules, compiled for a release. Its name contains a hash of their source, so
 // later runs can use it again.
 func (l *Lab) helper(ctx context.Context, release string) (string, error) {

@@ -12,7 +12,7 @@ import (
 )
 
 func TestTable(t *testing.T) {
-	tables := newTables(options{release: "27", peers: []string{"go"}, run: regexp.MustCompile("round_trip$|_in$|http_1")})
+	tables := newTables(options{release: "27", peers: []string{"go"}, run: regexp.MustCompile("round_trip$|_in$|raise_1")})
 	require.Len(t, tables, 2)
 	w := tables[0].workloads
 	for i := range int64(3) {
@@ -41,15 +41,19 @@ func TestTable(t *testing.T) {
 
 // TestBench runs each workload once with each peer.
 func TestBench(t *testing.T) {
+	needs.Foreign(t)
 	releases := needs.Erlang(t)
 	o := options{
 		release: releases[len(releases)-1],
 		rounds:  1,
 		run:     regexp.MustCompile(""),
-		peers:   []string{"go", "loop", "beamtls", "gotls"},
+		peers:   []string{"go", "loop", "beamtls", "gotls", "c", "java"},
 		quick:   true,
 	}
 	var out strings.Builder
 	require.NoError(t, bench(t.Context(), o, &out, io.Discard))
 	require.Contains(t, out.String(), "| peak memory (less is better) |")
+	for _, way := range ways {
+		require.Regexp(t, `\| `+way.name+` \|( [\d.]+ k, [\d.]+ us \|){4}\n`, out.String())
+	}
 }

@@ -2,7 +2,7 @@ package main
 
 import (
 	"context"
-	_ "embed"
+	"embed"
 	"fmt"
 	"os"
 	"os/exec"
@@ -13,8 +13,8 @@ import (
 	"gonode/integration/beam"
 )
 
-//go:embed gonode_bench.erl
-var erlangSource []byte
+//go:embed gonode_bench.erl foreign
+var sources embed.FS
 
 // build writes the programs and files that the nodes need to dir.
 func build(ctx context.Context, lab *beam.Lab, o options, dir string) error {
@@ -22,7 +22,7 @@ func build(ctx context.Context, lab *beam.Lab, o options, dir string) error {
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(filepath.Join(dir, "gonode_bench.erl"), erlangSource, 0o600); err != nil {
+	if err := os.CopyFS(dir, sources); err != nil {
 		return err
 	}
 	if _, err := run(ctx, dir, filepath.Join(bin, "erlc"), "-Werror", "gonode_bench.erl"); err != nil {
@@ -32,11 +32,36 @@ func build(ctx context.Context, lab *beam.Lab, o options, dir string) error {
 	if _, err := run(ctx, "", "go", "build", "-buildvcs=false", "-o", dir, peers+"peer", peers+"grpc"); err != nil {
 		return err
 	}
+	if err := buildForeign(ctx, lab, o, dir); err != nil {
+		return err
+	}
 	if slices.ContainsFunc(o.peers, usesTLS) {
 		return writeTLS(ctx, dir)
 	}
 	return nil
 }
+
+// buildForeign compiles the nodes in C and Java, if they are asked for.
+func buildForeign(ctx context.Context, lab *beam.Lab, o options, dir string) error {
+	if !slices.Contains(o.peers, "c") && !slices.Contains(o.peers, "java") {
+		return nil
+	}
+	usr, err := lab.Foreign()
+	if err != nil {
+		return err
+	}
+	if slices.Contains(o.peers, "c") {
+		_, err = run(ctx, dir, "gcc", "-O2", "-o", "cpeer", "foreign/peer.c", "-I"+usr+"/include", "-L"+usr+"/lib", "-lei",
+			"-lpthread")
+	}
+	if err == nil && slices.Contains(o.peers, "java") {
+		_, err = run(ctx, dir, "javac", "-d", ".", "-cp", usr+jinterface, "foreign/Peer.java")
+	}
+	return err
+}
+
+// jinterface is the library for Java in the folder of Lab.Foreign.
+const jinterface = "/share/java/OtpErlang.jar"
 
 // writeTLS writes a certificate, and the file ssl_dist.conf with the TLS options of all nodes. The nodes don't verify
 // the certificate. That makes no difference once a connection is up.

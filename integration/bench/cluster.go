@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,8 +26,8 @@ type cluster struct {
 	isLast  bool   // it is the last round
 	epmd    *beam.EPMD
 	drivers map[string]*beam.Node
-	goPID   int      // of the peer go
-	stops   []func() // stop the processes
+	pids    map[string]int // of the nodes that run
+	stops   []func()       // stop the processes
 }
 
 // stop stops all processes.
@@ -40,14 +39,14 @@ func (c *cluster) stop() {
 
 // peer is what a workload is run with.
 type peer struct {
-	// of the operating system; 0 for clients of another peer
+	// of the operating system
 	pid  int
 	both []int                                                        // the process IDs of both sides
 	call func(ctx context.Context, w workload, n int) (string, error) // returns {A,B}; see gonode_bench.erl
 }
 
-// start starts a peer. For httpc, minimal and list it starts nothing: these are other ways in which the driver calls
-// the peer go.
+// start starts a peer. Its name is that of a node, port, grpc, or WAY:NODE for another way to call a node, which
+// gonode_bench.erl knows as {Way, Node}.
 func (c *cluster) start(ctx context.Context, name string) (*peer, error) {
 	if name == "grpc" {
 		return c.startGRPC(ctx)
@@ -63,15 +62,20 @@ func (c *cluster) start(ctx context.Context, name string) (*peer, error) {
 	if err != nil {
 		return nil, err
 	}
-	pid, err := c.startNode(ctx, name)
-	if err != nil {
-		return nil, err
+	node, term := name, "'"+name+"@127.0.0.1'"
+	if way, other, isWay := strings.Cut(name, ":"); isWay {
+		node, term = other, "{"+way+", '"+other+"@127.0.0.1'}"
 	}
-	term := "'" + name + "@127.0.0.1'"
-	if pid == 0 {
-		term = "{" + name + ", 'go@127.0.0.1'}"
+	if name == "port" {
+		term = name
 	}
-	both := []int{driver.Pid(), cmp.Or(pid, c.goPID)}
+	if c.pids[node] == 0 {
+		if c.pids[node], err = c.startNode(ctx, driver, node); err != nil {
+			return nil, err
+		}
+	}
+	pid := c.pids[node]
+	both := []int{driver.Pid(), pid}
 	return &peer{pid, both, func(ctx context.Context, w workload, n int) (string, error) {
 		return driver.Query(ctx, fmt.Sprintf("gonode_bench:%s(%s, %d)", w.function, term, n))
 	}}, nil
@@ -93,8 +97,8 @@ func (c *cluster) driver(ctx context.Context, peer string) (*beam.Node, error) {
 	return c.drivers[name], nil
 }
 
-// startNode starts the node of a peer and returns its process ID, or 0 if the peer has none.
-func (c *cluster) startNode(ctx context.Context, name string) (pid int, err error) {
+// startNode starts the node of a peer, or the program of the port, and returns its process ID.
+func (c *cluster) startNode(ctx context.Context, driver *beam.Node, name string) (pid int, err error) {
 	switch name {
 	case "beam", "beamtls":
 		n, err := c.startErlang(ctx, name, peerCore)
@@ -104,18 +108,41 @@ func (c *cluster) startNode(ctx context.Context, name string) (pid int, err erro
 		_, err = n.Query(ctx, "gonode_bench:serve()")
 		return n.Pid(), err
 	case "go":
-		c.goPID, err = c.startGo(ctx, filepath.Join(c.dir, "peer"), name)
-		return c.goPID, err
+		return c.startGo(ctx, filepath.Join(c.dir, "peer"), name)
 	case "gotls":
 		return c.startGo(ctx, filepath.Join(c.dir, "peer"), name, "-tls-optfile", filepath.Join(c.dir, "ssl_dist.conf"))
 	case "loop":
 		return c.startGo(ctx, filepath.Join(c.dir, "peer"), name, "-loop")
 	case "also":
 		return c.startGo(ctx, c.also, name)
-	case "httpc", "minimal", "list":
-		return 0, nil
+	case "c":
+		return c.startPeer(ctx, filepath.Join(c.dir, "cpeer"), name, cookie)
+	case "java":
+		return c.startJava(ctx, driver)
+	case "port":
+		answer, err := driver.Query(ctx, fmt.Sprintf("gonode_bench:open(%q)", filepath.Join(c.dir, "peer")))
+		if err != nil {
+			return 0, err
+		}
+		return strconv.Atoi(answer)
 	}
-	return 0, errors.New("unknown peer; want go, loop, beamtls or gotls")
+	return 0, errors.New("unknown peer; want go, loop, c, java, beamtls or gotls")
+}
+
+// startJava starts the node with Jinterface, and uses it until Java has compiled its code.
+func (c *cluster) startJava(ctx context.Context, driver *beam.Node) (pid int, err error) {
+	usr, err := c.lab.Foreign()
+	if err != nil {
+		return 0, err
+	}
+	pid, err = c.startPeer(ctx, "java", "-cp", c.dir+":"+usr+jinterface, "Peer", "java", cookie)
+	if err != nil || c.quick {
+		return pid, err
+	}
+	_, err = driver.Query(ctx, `gonode_bench:echo_atom('java@127.0.0.1', 1000),
+		gonode_bench:raise_64_by_1_map({service, 'java@127.0.0.1'}, 1000),
+		gonode_bench:raise_64_by_50_maps({service, 'java@127.0.0.1'}, 100)`)
+	return pid, err
 }
 
 func usesTLS(peer string) bool { return strings.HasSuffix(peer, "tls") }
@@ -144,6 +171,11 @@ func (c *cluster) startGo(ctx context.Context, program, name string, args ...str
 	if name == "go" && c.isLast && c.profile != "" {
 		args = append(args, "-cpuprofile", c.profile)
 	}
+	return c.startPeer(ctx, program, args...)
+}
+
+// startPeer starts the program of a node, and waits until it is ready.
+func (c *cluster) startPeer(ctx context.Context, program string, args ...string) (pid int, err error) {
 	p, err := c.startProgram(ctx, peerCore, program, args...)
 	if err != nil {
 		return 0, err
@@ -174,7 +206,7 @@ func (c *cluster) startGRPC(ctx context.Context) (*peer, error) {
 	}}, nil
 }
 
-// program is a running bench/peer or bench/grpc.
+// program is a running program of a peer.
 type program struct {
 	pid int
 	in  io.Writer

@@ -6,20 +6,21 @@
 %%                  other messages      increments N
 %%   bench_source   {From, N, Term}     sends Term to From, N times
 %%
-%% It also has a server called bench_service, which replies {ok, Request}, and these functions of this module: raise/1 adds a point to the score
-%% of each map in a list, and same/1 returns its argument.
+%% It also has these functions of this module: raise/1 adds a point to the score of each map in a list, and same/1 returns its argument. The
+%% servers bench_raise and bench_service reply {ok, Result} with their results. Nodes in C and Java have only bench_echo and the servers.
 -module(gonode_bench).
--export([serve/0, raise/1, same/1]).
+-export([serve/0, open/1, raise/1, same/1]).
 -export([init/1, handle_call/3, handle_cast/2]).
 -export([round_trip/2, round_trip_traced/2, call_service/2, call_function/2, small_in/2, small_out/2, echo_atom/2, echo_term/2, calls/2, binary_in/2, binary_out/2]).
 -export([all_items/2, first_item/2]).
--export([http_1_map/2, http_50_maps/2, http_64_by_1_map/2, http_64_by_50_maps/2]).
+-export([raise_1_map/2, raise_50_maps/2, raise_64_by_1_map/2, raise_64_by_50_maps/2]).
 
 %%% Peer
 
 %% serve() starts the processes.
 serve() ->
-    {ok, _} = gen_server:start({local, bench_service}, ?MODULE, [], []),
+    {ok, _} = gen_server:start({local, bench_service}, ?MODULE, fun same/1, []),
+    {ok, _} = gen_server:start({local, bench_raise}, ?MODULE, fun raise/1, []),
     Loops = [{bench_echo, fun echo/0}, {bench_sink, fun() -> sink(0) end}, {bench_source, fun source/0}],
     lists:foreach(fun({Name, Loop}) -> true = register(Name, spawn(Loop)) end, Loops).
 
@@ -40,8 +41,29 @@ source() ->
 repeat(0, _) -> ok;
 repeat(N, F) -> F(), repeat(N - 1, F).
 
-init([]) -> {ok, none}.
-handle_call(Request, _From, State) -> {reply, {ok, Request}, State}.
+%% open(Program) starts bench_port, a server like bench_raise that passes its calls to a port. It returns the process ID of the program.
+open(Program) ->
+    Caller = self(),
+    register(bench_port, spawn(fun() ->
+        Port = open_port({spawn_executable, Program}, [{args, ["-port"]}, {packet, 4}, binary]),
+        Caller ! erlang:port_info(Port, os_pid),
+        relay(Port, queue:new())
+    end)),
+    receive {os_pid, Pid} -> Pid end.
+
+%% The program answers in order, so a call doesn't wait for those before it to return.
+relay(Port, Callers) ->
+    receive
+        {'$gen_call', From, Request} ->
+            port_command(Port, term_to_binary(Request)),
+            relay(Port, queue:in(From, Callers));
+        {Port, {data, Result}} ->
+            gen_server:reply(queue:get(Callers), {ok, binary_to_term(Result)}),
+            relay(Port, queue:drop(Callers))
+    end.
+
+init(Function) -> {ok, Function}.
+handle_call(Request, _From, Function) -> {reply, {ok, Function(Request)}, Function}.
 handle_cast(_, State) -> {noreply, State}.
 
 same(Term) -> Term.
@@ -143,21 +165,23 @@ binary_out(Peer, N) ->
         N
     end).
 
-%%% Workloads that call raise/1 of a Go node from 1 or 64 processes, with 1 or 50 maps. If Peer is {Client, Node}, the calls use HTTP with
-%%% JSON, which needs OTP 27.
+%%% Workloads that call raise/1 from 1 or 64 processes, with 1 or 50 maps. Peer is a node, {service, Node}, port, or {Client, Node} for HTTP
+%%% with JSON, which needs OTP 27.
 
-http_1_map(Peer, N) -> http(Peer, N, 1, 1).
-http_50_maps(Peer, N) -> http(Peer, N, 1, 50).
-http_64_by_1_map(Peer, N) -> http(Peer, N, 64, 1).
-http_64_by_50_maps(Peer, N) -> http(Peer, N, 64, 50).
+raise_1_map(Peer, N) -> raise_by(Peer, N, 1, 1).
+raise_50_maps(Peer, N) -> raise_by(Peer, N, 1, 50).
+raise_64_by_1_map(Peer, N) -> raise_by(Peer, N, 64, 1).
+raise_64_by_50_maps(Peer, N) -> raise_by(Peer, N, 64, 50).
 
-http(Peer, N, Callers, Maps) ->
+raise_by(Peer, N, Callers, Maps) ->
     Users = lists:sublist(maps(), Maps),
     Calls = [call(Peer, Users) || _ <- lists:seq(1, Callers)],
     _ = in_parallel(N div 10 + 1, Calls),
     in_parallel(N, Calls).
 
 %% call(Peer, Users) returns a function that calls raise/1 and checks the result.
+call(port, Users) -> call_server(bench_port, Users);
+call({service, Node}, Users) -> call_server({bench_raise, Node}, Users);
 call({Client, Node}, Users) ->
     Post = post(Client, erpc:call(Node, ?MODULE, http_port, [])),
     Raised = json:decode(iolist_to_binary(json:encode(raise(Users)))),
@@ -165,6 +189,10 @@ call({Client, Node}, Users) ->
 call(Node, Users) ->
     Raised = raise(Users),
     fun() -> true = Raised == erpc:call(Node, ?MODULE, raise, [Users]) end.
+
+call_server(Server, Users) ->
+    Raised = {ok, raise(Users)},
+    fun() -> true = Raised == gen_server:call(Server, Users) end.
 
 %% post(Client, Port) returns a function that sends a POST request and returns the body of the response. The minimal client has a connection
 %% for each function, and implements only what this server needs. So no other client can be much faster.

@@ -9,7 +9,8 @@
 // It prints tables like those in docs/performance.md. The first column has the medians of all rounds. The other columns
 // have multiples of the first one, with the lowest and highest multiple of a single round.
 //
-// It needs Linux and an Erlang release that integration/otp.sh has set up.
+// It needs Linux and an Erlang release that integration/otp.sh has set up. The peers c and java also need gcc, a JDK
+// and `integration/otp.sh foreign`.
 //
 // What limits each workload:
 //
@@ -59,8 +60,8 @@ func main() {
 	run := flag.String("run", "", "run only workloads that match this regular `expression`")
 	peers := flag.String(
 		"peers", "go,loop",
-		"the `nodes` to compare with an Erlang node: go, loop (the least that a Go program can do), and with TLS: "+
-			"beamtls, gotls",
+		"the `nodes` to compare with an Erlang node: go, loop (the least that a Go program can do), c (erl_interface), "+
+			"java (Jinterface), and with TLS: beamtls, gotls",
 	)
 	flag.BoolVar(&o.cores, "cores", false, "give the calling node and its peer a core each, as if they were on two hosts")
 	flag.StringVar(&o.also, "also", "", "another `program` to compare, built from bench/peer of another version")
@@ -99,7 +100,14 @@ func bench(ctx context.Context, o options, out, progress io.Writer) error {
 	}
 	tables := newTables(o)
 	for round := range o.rounds {
-		c := &cluster{options: o, lab: lab, dir: dir, isLast: round == o.rounds-1, drivers: map[string]*beam.Node{}}
+		c := &cluster{
+			options: o,
+			lab:     lab,
+			dir:     dir,
+			isLast:  round == o.rounds-1,
+			drivers: map[string]*beam.Node{},
+			pids:    map[string]int{},
+		}
 		err := c.measure(ctx, tables, round, progress)
 		c.stop()
 		if err != nil {
@@ -107,6 +115,10 @@ func bench(ctx context.Context, o options, out, progress io.Writer) error {
 		}
 	}
 	for _, t := range tables {
+		if t.byPeer {
+			t.printByPeer(out)
+			continue
+		}
 		t.print(out)
 		t.cpu.print(out)
 	}
@@ -135,8 +147,8 @@ func (c *cluster) measure(ctx context.Context, tables []*table, round int, progr
 		for _, w := range t.workloads {
 			for i := range t.peers {
 				name := t.peers[(i+round)%len(t.peers)] // every peer is first at some time
-				if name == "loop" && (strings.HasPrefix(w.function, "call") || w.function == "round_trip_traced") {
-					continue // it has no functions, and knows no tokens
+				if !w.runsWith(name) {
+					continue
 				}
 				n := w.n
 				if c.quick {
@@ -148,7 +160,7 @@ func (c *cluster) measure(ctx context.Context, tables []*table, round int, progr
 				}
 				for _, f := range w.figures(r.a, r.b) {
 					t.add(name, f)
-					fmt.Fprintf(progress, "round %d  %-10s %-30s %8s %s\n", round+1, name, f.name, format(f.value), f.unit)
+					fmt.Fprintf(progress, "round %d  %-12s %-30s %8s %s\n", round+1, name, f.name, format(f.value), f.unit)
 				}
 				t.cpu.add(name, w.cost(r, n))
 			}

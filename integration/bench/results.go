@@ -15,7 +15,7 @@ type workload struct {
 	name     string
 	unit     string // us, k/s or MiB/s
 
-	callers, maps int // of httpWorkloads
+	callers, maps int // of raiseWorkloads
 }
 
 var workloads = []workload{
@@ -32,18 +32,42 @@ var workloads = []workload{
 	{"binary_out", 300, "1 MiB binaries out", "MiB/s", 0, 0},
 }
 
-// httpWorkloads call a Go function over the distribution or over HTTP.
-var httpWorkloads = []workload{
-	{"http_1_map", 2000, "1 caller, 1 map", "k/s", 1, 1},
-	{"http_50_maps", 500, "1 caller, 50 maps", "k/s", 1, 50},
-	{"http_64_by_1_map", 100, "64 callers, 1 map", "k/s", 64, 1},
-	{"http_64_by_50_maps", 15, "64 callers, 50 maps", "k/s", 64, 50},
+// raiseWorkloads call the same function in all ways that people have for it.
+var raiseWorkloads = []workload{
+	{"raise_1_map", 4000, "1 caller, 1 map", "k/s", 1, 1},
+	{"raise_50_maps", 1500, "1 caller, 50 maps", "k/s", 1, 50},
+	{"raise_64_by_1_map", 300, "64 callers, 1 map", "k/s", 64, 1},
+	{"raise_64_by_50_maps", 60, "64 callers, 50 maps", "k/s", 64, 50},
 }
 
 // streamWorkloads read a stream, or call a function that returns a list.
 var streamWorkloads = []workload{
 	{"all_items", 300_000, "300,000 maps", "k/s", 0, 0},
 	{"first_item", 10, "the first of 300,000 maps", "us", 0, 1},
+}
+
+// runsWith reports whether a peer has what the workload needs.
+func (w workload) runsWith(peer string) bool {
+	switch peer {
+	case "loop": // it has no functions, and knows no tokens
+		return !strings.HasPrefix(w.function, "call") && w.function != "round_trip_traced"
+	case "c", "java":
+		return slices.Contains([]string{"round_trip", "call_service", "echo_atom", "echo_term"}, w.function)
+	}
+	return true
+}
+
+// ways are the peers for raiseWorkloads, with their names in the table.
+var ways = []struct{ peer, name string }{
+	{"service:go", "Go node, a service"},
+	{"go", "Go node, an exported function"},
+	{"service:beam", "Erlang node"},
+	{"service:c", "C node"},
+	{"service:java", "Jinterface"},
+	{"port", "Go program as a port"},
+	{"httpc:go", "HTTP and JSON, `httpc`"},
+	{"minimal:go", "HTTP and JSON, minimal client"},
+	{"grpc", "gRPC, Go to Go"},
 }
 
 // figure is a single measured value.
@@ -82,6 +106,7 @@ type table struct {
 	peers     []string // all are compared with the first one
 	workloads []workload
 	memory    bool   // also compare the peak memory
+	byPeer    bool   // print a row for each peer instead
 	cpu       *table // the CPU time of the same workloads
 
 	rows []figure // names and units, in the order in which they were added
@@ -95,9 +120,17 @@ func newTables(o options) []*table {
 	tables := []*table{newTable("workload", append([]string{"beam"}, o.peers...), workloads)}
 	tables[0].memory = true
 	if o.release >= "27" { // older releases have no JSON encoder
-		tables = append(tables, newTable("calls", []string{"go", "httpc", "minimal", "grpc"}, httpWorkloads))
+		calls := newTable("calls a second, and CPU time for each", nil, raiseWorkloads)
+		calls.byPeer = true
+		for _, way := range ways {
+			node := strings.TrimPrefix(way.peer, "service:")
+			if node != "c" && node != "java" || slices.Contains(o.peers, node) {
+				calls.peers = append(calls.peers, way.peer)
+			}
+		}
+		tables = append(tables, calls)
 	}
-	tables = append(tables, newTable("items", []string{"go", "list", "grpc"}, streamWorkloads))
+	tables = append(tables, newTable("items", []string{"go", "list:go", "grpc"}, streamWorkloads))
 	for _, t := range tables {
 		t.workloads = slices.DeleteFunc(
 			slices.Clone(t.workloads), func(w workload) bool { return !o.run.MatchString(w.function) },
@@ -142,6 +175,27 @@ func (t *table) print(out io.Writer) {
 				ratios = append(ratios, own[i]/first[i])
 			}
 			fmt.Fprintf(out, " %.2f (%.2f to %.2f) |", median(own)/median(first), slices.Min(ratios), slices.Max(ratios))
+		}
+		fmt.Fprintln(out)
+	}
+	fmt.Fprintln(out)
+}
+
+// printByPeer writes the medians of the ways to call as Markdown, with the CPU time.
+func (t *table) printByPeer(out io.Writer) {
+	fmt.Fprintf(out, "| %s |", t.title)
+	for _, row := range t.rows {
+		fmt.Fprintf(out, " %s |", row.name)
+	}
+	fmt.Fprintf(out, "\n|%s\n", strings.Repeat(" --- |", len(t.rows)+1))
+	for _, way := range ways {
+		if !slices.Contains(t.peers, way.peer) {
+			continue
+		}
+		fmt.Fprintf(out, "| %s |", way.name)
+		for _, row := range t.rows {
+			c := cell{row.name, way.peer}
+			fmt.Fprintf(out, " %s k, %s us |", format(median(t.all[c])), format(median(t.cpu.all[c])))
 		}
 		fmt.Fprintln(out)
 	}

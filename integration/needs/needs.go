@@ -80,6 +80,9 @@ func IPv6(t TB) {
 // Faketime is for tests that run Erlang nodes with other clocks, which takes the library that otp.sh installs.
 func Faketime(t TB) { t.Helper(); need(t, "faketime") }
 
+// Foreign is for tests that run nodes in C and Java, which takes gcc, a JDK and the libraries that otp.sh installs.
+func Foreign(t TB) { t.Helper(); need(t, "foreign") }
+
 // Hosts is for tests that run several hosts in network namespaces, which takes root and iproute2.
 func Hosts(t TB) { t.Helper(); need(t, "hosts") }
 

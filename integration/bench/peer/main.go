@@ -34,12 +34,18 @@ func main() {
 	flag.StringVar(&cfg.TLS.OptFile, "tls-optfile", "", "use TLS with the options in this `file`")
 	profile := flag.String("cpuprofile", "", "write a CPU profile to this `file`")
 	onlyLoop := flag.Bool("loop", false, "don't run a node; see listenLoop")
+	isPort := flag.Bool("port", false, "don't run a node; see servePort")
 	flag.Parse()
 	start := startNode
 	if *onlyLoop {
 		start = listenLoop
 	}
-	err := profiled(*profile, func() error { return run(context.Background(), cfg, start) })
+	err := profiled(*profile, func() error {
+		if *isPort {
+			return servePort(os.Stdin, os.Stdout)
+		}
+		return run(context.Background(), cfg, start)
+	})
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "peer:", err)
 		os.Exit(1)
@@ -108,6 +114,7 @@ func serve(n *node.Node, web net.Listener) error {
 	go http.Serve(web, http.HandlerFunc(raiseHTTP)) // ends when web is closed
 	return errors.Join(err1, err2, err3,
 		node.Serve(n, "bench_service", func(_ context.Context, request int64) (int64, error) { return request, nil }),
+		node.Serve(n, "bench_raise", func(_ context.Context, users []user) ([]user, error) { return raise(users), nil }),
 		node.ServeMethods(n, "bench_items", node.Methods{"stream(n)": users, "list(n)": func(n int) []user {
 			return slices.Collect(users(n))
 		}}),
