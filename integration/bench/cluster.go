@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"time"
 
 	"gonode/integration/beam"
 )
@@ -242,40 +241,4 @@ func (c *cluster) startProgram(ctx context.Context, core int, path string, args 
 		_ = cmd.Wait()
 	})
 	return &program{cmd.Process.Pid, stdin, bufio.NewReader(stdout)}, nil
-}
-
-// result is what a workload returns, with the CPU time that it took on both sides.
-type result struct {
-	a, b int64
-	cpu  time.Duration
-}
-
-// measure runs a workload with the argument n.
-func (p *peer) measure(ctx context.Context, w workload, n int) (r result, err error) {
-	before, err := cpuTime(p.both)
-	if err != nil {
-		return r, err
-	}
-	answer, err := p.call(ctx, w, n)
-	if err != nil {
-		return r, err
-	}
-	after, err := cpuTime(p.both)
-	if err == nil {
-		_, err = fmt.Sscanf(answer, "{%d,%d}", &r.a, &r.b)
-	}
-	r.cpu = after - before
-	return r, err
-}
-
-// peakMemory returns the maximum resident memory of a process in MiB.
-func peakMemory(pid int) (float64, error) {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	if err != nil {
-		return 0, err
-	}
-	_, value, _ := strings.Cut(string(status), "VmHWM:")
-	var kib float64
-	_, err = fmt.Sscan(value, &kib)
-	return kib / 1024, err
 }

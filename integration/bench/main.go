@@ -121,6 +121,9 @@ func bench(ctx context.Context, o options, out, progress io.Writer) error {
 		}
 		t.print(out)
 		t.cpu.print(out)
+		if len(t.wakeups.rows) > 0 {
+			t.wakeups.printMedians(out)
+		}
 	}
 	fmt.Fprintf(
 		out, "%d rounds, OTP %s, %s, %s/%s, %d cores\n", o.rounds, o.release, runtime.Version(), runtime.GOOS,
@@ -162,7 +165,11 @@ func (c *cluster) measure(ctx context.Context, tables []*table, round int, progr
 					t.add(name, f)
 					fmt.Fprintf(progress, "round %d  %-12s %-30s %8s %s\n", round+1, name, f.name, format(f.value), f.unit)
 				}
-				t.cpu.add(name, w.cost(r, n))
+				count := w.count(r, n)
+				t.cpu.add(name, figure{w.name, "us", float64(r.cpu.Microseconds()) / count})
+				if w.unit == "us" && w.maps == 0 {
+					t.wakeups.add(name, figure{w.name, "", float64(r.wakeups) / count})
+				}
 			}
 		}
 		if t.memory {

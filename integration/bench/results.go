@@ -88,8 +88,8 @@ func (w workload) figures(a, b int64) []figure {
 	}
 }
 
-// cost returns the CPU time of a single message or call, if n was the argument of the workload.
-func (w workload) cost(r result, n int) figure {
+// count returns the number of messages or calls in a result, if n was the argument of the workload.
+func (w workload) count(r result, n int) float64 {
 	count := float64(r.a)
 	switch { // also count those before the measurement
 	case w.unit == "us":
@@ -97,7 +97,7 @@ func (w workload) cost(r result, n int) figure {
 	case w.callers > 0:
 		count += float64(w.callers * (n/10 + 1))
 	}
-	return figure{w.name, "us", float64(r.cpu.Microseconds()) / count}
+	return count
 }
 
 // table has a column for each peer.
@@ -108,6 +108,7 @@ type table struct {
 	memory    bool   // also compare the peak memory
 	byPeer    bool   // print a row for each peer instead
 	cpu       *table // the CPU time of the same workloads
+	wakeups   *table // of the peer's threads, for those with one caller
 
 	rows []figure // names and units, in the order in which they were added
 	all  map[cell][]float64
@@ -142,7 +143,8 @@ func newTables(o options) []*table {
 func newTable(title string, peers []string, workloads []workload) *table {
 	return &table{
 		title: title, peers: peers, workloads: workloads, all: map[cell][]float64{},
-		cpu: &table{title: "CPU time of both nodes for each message or call", peers: peers, all: map[cell][]float64{}},
+		cpu:     &table{title: "CPU time of both nodes for each message or call", peers: peers, all: map[cell][]float64{}},
+		wakeups: &table{title: "threads that the peer wakes for each", peers: peers, all: map[cell][]float64{}},
 	}
 }
 
@@ -156,7 +158,7 @@ func (t *table) add(peer string, f figure) {
 
 // print writes the table as Markdown.
 func (t *table) print(out io.Writer) {
-	fmt.Fprintf(out, "| %s | %s |\n|%s\n", t.title, strings.Join(t.peers, " | "), strings.Repeat(" --- |", len(t.peers)+1))
+	printHead(out, t.title, t.peers)
 	for _, row := range t.rows {
 		name := row.name
 		if row.unit == "us" || row.unit == "MiB" {
@@ -181,13 +183,33 @@ func (t *table) print(out io.Writer) {
 	fmt.Fprintln(out)
 }
 
+// printMedians writes the table as Markdown, without comparing the peers.
+func (t *table) printMedians(out io.Writer) {
+	printHead(out, t.title, t.peers)
+	for _, row := range t.rows {
+		fmt.Fprintf(out, "| %s |", row.name)
+		for _, peer := range t.peers {
+			if own := t.all[cell{row.name, peer}]; own != nil {
+				fmt.Fprintf(out, " %.1f", median(own))
+			}
+			fmt.Fprint(out, " |")
+		}
+		fmt.Fprintln(out)
+	}
+	fmt.Fprintln(out)
+}
+
+func printHead(out io.Writer, title string, columns []string) {
+	fmt.Fprintf(out, "| %s | %s |\n|%s\n", title, strings.Join(columns, " | "), strings.Repeat(" --- |", len(columns)+1))
+}
+
 // printByPeer writes the medians of the ways to call as Markdown, with the CPU time.
 func (t *table) printByPeer(out io.Writer) {
-	fmt.Fprintf(out, "| %s |", t.title)
+	var columns []string
 	for _, row := range t.rows {
-		fmt.Fprintf(out, " %s |", row.name)
+		columns = append(columns, row.name)
 	}
-	fmt.Fprintf(out, "\n|%s\n", strings.Repeat(" --- |", len(t.rows)+1))
+	printHead(out, t.title, columns)
 	for _, way := range ways {
 		if !slices.Contains(t.peers, way.peer) {
 			continue
