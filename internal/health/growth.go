@@ -163,5 +163,16 @@ func (n *Node) growthOf(p part) (rate float64, took time.Duration) {
 	if between(least[0], least[1]) < leastGrowth || between(least[1], least[2]) < leastGrowth {
 		return 0, 0
 	}
+	if p.size(least[2])-p.size(least[0]) < 5*p.largestDrop(pulses) { // that may be chance
+		return 0, 0
+	}
 	return between(least[0], least[2]), pulses[len(pulses)-1].At.Sub(pulses[0].At)
+}
+
+// largestDrop returns the most bytes that were freed from one pulse to the next.
+func (p part) largestDrop(pulses []Pulse) (drop int64) {
+	for i := 1; i < len(pulses); i++ {
+		drop = max(drop, p.size(pulses[i-1])-p.size(pulses[i]))
+	}
+	return drop
 }

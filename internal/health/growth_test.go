@@ -1,6 +1,7 @@
 package health
 
 import (
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -18,7 +19,7 @@ func TestGrowth(t *testing.T) {
 		want      []string
 	}{
 		{"a leak", []int64{0, 50, 100, 150, 200, 250}, mailer, []string{"Binaries of a grow by 10 MB a second; Shop.Mailer holds 550 MB"}},
-		{"a leak below garbage", []int64{0, 300, 100, 400, 200, 500}, nil, []string{"Binaries of a grow by 10 MB a second"}},
+		{"a leak below garbage", []int64{0, 130, 100, 230, 200, 330}, nil, []string{"Binaries of a grow by 10 MB a second"}},
 		{"nobody holds much", []int64{0, 50, 100}, crowd, []string{"Binaries of a grow by 10 MB a second"}},
 		{"garbage", []int64{0, 300, 10, 400, 5, 500}, mailer, []string{}},
 		{"filled once", []int64{0, 0, 500, 500, 500, 500}, mailer, []string{}},
@@ -36,4 +37,14 @@ func TestGrowth(t *testing.T) {
 	brief := well("a@h", each(func(i int, p *Pulse) { p.Heaps = int64(i) * 20e6 }))
 	require.True(t, brief.MayGrow())
 	require.False(t, brief.Grows())
+}
+
+// TestGarbageIsNoGrowth watches a busy node for a day. Its processes have between 1 and 1.5 GB at random.
+func TestGarbageIsNoGrowth(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	n := Node{Name: "a@h", Look: &Look{Free: 2e9}}
+	for at := time.Duration(0); at < 24*time.Hour; at += 5 * time.Second {
+		n.Pulses = append(n.Pulses[max(0, len(n.Pulses)-12):], Pulse{At: now.Add(at), Heaps: 1e9 + random.Int64N(500e6)})
+		require.False(t, at > time.Minute && n.Grows(), at)
+	}
 }

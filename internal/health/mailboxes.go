@@ -91,9 +91,14 @@ func (m *Mailbox) MayBeStuck() bool {
 	return m.Waits && m.waitsIn() != nil && (hasName || m.Messages >= few)
 }
 
-// WaitsForDisk reports whether the process is in an operation on a file.
+// WaitsForDisk reports whether the process is in an operation on a file. Opening and reading don't count, since a pipe
+// or a device may take any time for them.
 func (m *Mailbox) WaitsForDisk() bool {
-	return len(m.Stack) > 0 && strings.HasPrefix(m.Stack[0], "prim_file:")
+	if len(m.Stack) == 0 {
+		return false
+	}
+	function, isFile := strings.CutPrefix(m.Stack[0], "prim_file:")
+	return isFile && !strings.HasPrefix(function, "open") && !strings.HasPrefix(function, "read")
 }
 
 // chain returns the processes that it waits for, up to the first that waits for something else than an answer. The
