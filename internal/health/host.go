@@ -52,7 +52,7 @@ func (n *Node) shortOfCPU(pulses []Pulse) (why, fix string) {
 		"See which processes are the busiest."
 }
 
-// slowDisk finds a node on which a single operation on a file takes seconds.
+// slowDisk finds a node on which operations on a file take seconds.
 func slowDisk(v *view, n *Node) []Problem {
 	m := n.Look.SlowDisk
 	if m == nil {
@@ -64,7 +64,7 @@ func slowDisk(v *view, n *Node) []Problem {
 		Text:  "The disk of " + v.short[n.Name] + " is slow: " + Module(m.Name) + " waits for it",
 		many:  "have slow disks",
 		Note:  "slow disk",
-		Why:   "A single operation on a file has taken more than 2 s. Everything that has to be stored waits that long.",
+		Why:   "Single operations on a file take a second or more. Everything that has to be stored waits that long.",
 		Stack: frames(m.Stack),
 		Fix:   "Look at the disks of its host, for example with iostat -x, and at the limits of its volume.",
 	}}

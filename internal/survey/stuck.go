@@ -14,7 +14,7 @@ const (
 	stuckTime = 5 * time.Second // for which a process has to do nothing
 	idleWork  = 500             // reductions in that time that don't matter: questions about a process cost it some
 
-	diskTime = 2 * time.Second // that one operation of a slow disk takes
+	diskTime = 4 * time.Second // for which operations on a file are watched
 )
 
 // findStuck marks the processes in mailboxes that do nothing for a while. It only waits if there may be any.
@@ -40,25 +40,38 @@ func (s *Survey) findStuck(ctx context.Context, node string, mailboxes []health.
 	}
 }
 
-// findSlowDisk returns a process that stays in its operation on a file, or nil. It only waits while one does.
+// findSlowDisk returns a process whose operations on a file are slow, or nil. It only waits while one may be.
 func (s *Survey) findSlowDisk(ctx context.Context, node string, inFiles []health.Mailbox) *health.Mailbox {
-	const steps = 8
-	stays := func(m health.Mailbox) bool {
-		for range steps {
-			pause(ctx, diskTime/steps, nil)
-			var now struct{ Reductions int64 }
-			items := etf.List{gen.Atom("reductions")}
-			err := s.ask(ctx, node, call{"erlang", "process_info", []any{m.PID, items}, pulseTime}, &now)
-			if err != nil || now.Reductions != m.Reductions {
-				return false
-			}
-		}
-		return true
-	}
 	for _, m := range inFiles {
-		if m.WaitsForDisk() && stays(m) {
+		if m.WaitsForDisk() && s.crawls(ctx, node, m) {
 			return &m
 		}
 	}
 	return nil
+}
+
+// crawls reports whether a process stays in operations on files for diskTime, and finishes at most one a second.
+func (s *Survey) crawls(ctx context.Context, node string, m health.Mailbox) bool {
+	const step = 200 * time.Millisecond
+	finished := 0
+	for range diskTime / step {
+		pause(ctx, step, nil)
+		var now struct {
+			Reductions int64
+			Function   etf.Tuple `etf:"current_function"`
+		}
+		items := etf.List{gen.Atom("reductions"), gen.Atom("current_function")}
+		err := s.ask(ctx, node, call{"erlang", "process_info", []any{m.PID, items}, pulseTime}, &now)
+		if err != nil || len(now.Function) == 0 || now.Function[0] != gen.Atom("prim_file") {
+			return false
+		}
+		if now.Reductions != m.Reductions {
+			m.Reductions = now.Reductions
+			finished++
+		}
+		if finished > int(diskTime.Seconds()) {
+			return false
+		}
+	}
+	return true
 }

@@ -1,6 +1,12 @@
 %% Reads what contract.Top describes: the first Lines processes in an Order. It counts reductions twice, Wait milliseconds apart.
 Text = fun(Format, Term) -> unicode:characters_to_binary(io_lib:format(Format, Term)) end,
 Function = fun({M, F, A}) -> Text("~tp:~tp/~b", [M, F, A]); (_) -> <<>> end,
+Initial = fun(Pid) ->
+                  case {proc_lib:translate_initial_call(Pid), process_info(Pid, initial_call)} of
+                      {{proc_lib, init_p, 5}, {_, Spawned}} -> Spawned; % proc_lib doesn't know it
+                      {Known, _} -> Known
+                  end
+          end,
 
 %% The native functions of lists are much faster here than a list comprehension.
 Each = fun(Item) ->
@@ -34,7 +40,7 @@ Keys = case Order of
                 || Pid <- lists:delete(self(), processes()), [{_, Memory}, {_, Binaries}] <- [process_info(Pid, [memory, binary])]]
        end,
 Rows = [#{pid => Text("~p", [Pid]), name => case Registered of [] -> <<>>; _ -> Text("~tp", [Registered]) end,
-          initial => Function(proc_lib:translate_initial_call(Pid)), current => Function(Current),
+          initial => Function(Initial(Pid)), current => Function(Current),
           reductions => Done(Pid), memory => Memory, binary => Shared(Binaries), messages => Messages}
         || {_, Pid} <- lists:sublist(lists:reverse(lists:sort(Keys)), Lines),
            [{_, Registered}, {_, Current}, {_, Memory}, {_, Binaries}, {_, Messages}]
