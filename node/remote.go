@@ -72,8 +72,8 @@ func (n *Node) sendAs(ctx context.Context, from gen.PID, to, message any) error 
 	sig.Kind = dist.KindSend
 	sig.From = from
 	sig.Message = message
-	if _, ok := message.(guard.Message); ok { // from package pg, which must neither connect to the node nor block
-		if c := n.peers.Conn(node); c != nil {
+	if m, ok := message.(guard.Message); ok { // from package pg, which must neither connect to the node nor block
+		if c := n.peers.Conn(node); c != nil && m.Takes(c) {
 			return c.Post(&sig)
 		}
 		return gen.ErrNoConnection

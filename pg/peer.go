@@ -22,7 +22,7 @@ import (
 // its own node. So package guard accepts only messages that are safe. These crash a scope:
 //
 //   - leave for a group in which the sender has no members, before OTP 29. So other scopes get joins and leaves only
-//     after the list of all members (sync), and in order.
+//     after the list of all members (sync), in order, and on the same connection.
 //   - {discover, Scope, 1} on OTP 23 to 25
 //   - any message that isn't one between scopes, and the end of a linked process
 //
@@ -33,6 +33,7 @@ import (
 type peer struct {
 	scope   gen.PID
 	monitor gen.Ref
+	session guard.Session
 	synced  bool // it has got the members on this node
 	size    int  // number of its members, in all groups
 }
@@ -267,20 +268,18 @@ func (s *Scope) sendMembers(p *peer) {
 		}
 	}
 	p.synced = true
-	if !s.send(p.scope, guard.Sync(s.box.PID(), groups)) {
-		s.send(p.scope, guard.Sync(s.box.PID(), nil))
+	if !s.send(p.scope, guard.Sync(s.box.PID(), groups).In(&p.session)) {
+		s.send(p.scope, guard.Sync(s.box.PID(), nil).In(&p.session))
 		for _, g := range groups {
-			s.send(p.scope, guard.Join(s.box.PID(), g))
+			s.send(p.scope, guard.Join(s.box.PID(), g).In(&p.session))
 		}
 	}
 }
 
-// broadcast sends a change to all peers.
+// broadcast sends a change to all peers that have got the members.
 func (s *Scope) broadcast(m guard.Message) {
 	for _, p := range s.peers {
-		if p.synced {
-			s.send(p.scope, m)
-		}
+		s.send(p.scope, m.In(&p.session))
 	}
 }
 

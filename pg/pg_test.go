@@ -242,3 +242,32 @@ func TestDrain(t *testing.T) {
 	require.NoError(t, <-late, "a caller that has found it just before")
 	require.ErrorIs(t, b.Call(ctx, geo, 1, nil), gen.ErrProcessUnknown)
 }
+
+// TestChangesAfterReconnect sends no change over a new connection before the list of all members. The other scope may
+// have missed a join with the old connection, and that of Erlang crashes if the process leaves then.
+func TestChangesAfterReconnect(t *testing.T) {
+	a, b := nodetest.Start(t), nodetest.Start(t)
+	other, err := b.Mailbox("pg")
+	require.NoError(t, err)
+	next := func() any {
+		m, err := other.Receive(t.Context())
+		require.NoError(t, err)
+		tuple := m.Body.(etf.Tuple)
+		if cast, ok := tuple[1].(etf.Tuple); ok {
+			tuple = cast
+		}
+		return tuple[0]
+	}
+	require.NoError(t, a.Connect(t.Context(), b.Name()))
+	s := open(t, a, "pg")
+	require.Equal(t, gen.Atom("discover"), next())
+	require.NoError(t, other.Send(t.Context(), gen.ProcessID{Name: "pg", Node: gen.Atom(a.Name())}, guard.Sync(other.PID(), nil)))
+	require.Equal(t, gen.Atom("sync"), next())
+
+	s.mu.Lock() // so the scope hasn't heard of the new connection yet
+	a.Disconnect(b.Name())
+	require.Eventually(t, func() bool { return a.Connect(t.Context(), b.Name()) == nil }, patience, time.Millisecond)
+	s.broadcast(guard.Leave(s.box.PID(), guard.Group{Name: "team", Members: []gen.PID{s.box.PID()}}))
+	s.mu.Unlock()
+	require.Equal(t, gen.Atom("discover"), next())
+}

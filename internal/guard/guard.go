@@ -147,12 +147,40 @@ func (p *Processes) receiver(s *dist.Signal) (gen.Atom, bool) {
 }
 
 // Message is a message to a protected process.
-type Message struct{ term etf.Tuple }
+type Message struct {
+	term    etf.Tuple
+	begins  bool // it begins a session
+	session *Session
+}
+
+// Session keeps the changes of groups on the connection that has carried the list of members. A scope may have missed
+// joins when that connection ended, and it crashes if such a process leaves. The zero value accepts no changes. It is
+// for one goroutine at a time.
+type Session struct{ conn any }
+
+// In returns m as a part of a session.
+func (m Message) In(s *Session) Message {
+	m.session = s
+	return m
+}
+
+// Takes reports whether m may be sent on a connection, which is any comparable value. It is then taken as sent there.
+func (m Message) Takes(conn any) bool {
+	if m.session == nil {
+		return true
+	}
+	if m.begins {
+		m.session.conn = conn
+	}
+	return m.session.conn == conn
+}
 
 // MarshalETF implements etf.Marshaler.
 func (m Message) MarshalETF() (any, error) { return m.term, nil }
 
-func cast(elems ...any) Message { return Message{etf.Tuple{gen.Atom("$gen_cast"), etf.Tuple(elems)}} }
+func cast(elems ...any) Message {
+	return Message{term: etf.Tuple{gen.Atom("$gen_cast"), etf.Tuple(elems)}}
+}
 
 // InSync returns the message to the global_name_server of a visible peer that makes global:sync/0 return there. The
 // peer then considers the node called self as synchronized and doesn't wait for its locks and names, which this node
@@ -164,7 +192,7 @@ func InSync(self gen.Atom) Message { return cast(gen.Atom("in_sync"), self, true
 
 // Discover returns the message that introduces a scope of this node to another scope, which then replies with its
 // members.
-func Discover(self gen.PID) Message { return Message{etf.Tuple{gen.Atom("discover"), self}} }
+func Discover(self gen.PID) Message { return Message{term: etf.Tuple{gen.Atom("discover"), self}} }
 
 // Group is a process group with some of its members.
 type Group struct {
@@ -178,15 +206,17 @@ func Sync(self gen.PID, groups []Group) Message {
 	for i, g := range groups {
 		list[i] = etf.Tuple{g.Name, g.Members}
 	}
-	return cast(gen.Atom("sync"), self, list)
+	m := cast(gen.Atom("sync"), self, list)
+	m.begins = true
+	return m
 }
 
 // Join returns the message that adds members on this node to a group.
 func Join(self gen.PID, group Group) Message {
-	return Message{etf.Tuple{gen.Atom("join"), self, group.Name, group.Members}}
+	return Message{term: etf.Tuple{gen.Atom("join"), self, group.Name, group.Members}}
 }
 
 // Leave returns the message that removes members on this node from a group.
 func Leave(self gen.PID, group Group) Message {
-	return Message{etf.Tuple{gen.Atom("leave"), self, group.Members, etf.List{group.Name}}}
+	return Message{term: etf.Tuple{gen.Atom("leave"), self, group.Members, etf.List{group.Name}}}
 }
