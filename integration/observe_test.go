@@ -107,7 +107,7 @@ func TestLiveDashboard(t *testing.T) {
 					"Child = {'Elixir.Phoenix.LiveDashboard.TelemetryListener', start_link, [{self(), [Metric([vm, memory, total], kilobyte, []), Metric([my, own], unit, []), " +
 					"Metric([orders, total], unit, [item]), Metric([orders, total], unit, [])]}]}, {ok, _} = gen_server:call({'Elixir.Phoenix.LiveDashboard.DynamicSupervisor', 'go@127.0.0.1'}, " +
 					"{start_child, {Child, temporary, 5000, worker, ['Elixir.Phoenix.LiveDashboard.TelemetryListener']}}), " +
-					"receive {telemetry, [{0, nil, KB, Time} | Orders]} -> {KB > 100, KB < 1.0e7, is_integer(Time), [{I, Tag, V} || {I, Tag, V, _} <- Orders]} end",
+					"receive {telemetry, [{0, nil, KB, Time} | Orders]} -> {KB > 100, KB * 30 < proplists:get_value(total, erpc:call('go@127.0.0.1', erlang, memory, [])), is_integer(Time), [{I, Tag, V} || {I, Tag, V, _} <- Orders]} end",
 				`{true,true,true,[{2,<<"nut">>,8.0},{2,<<"tea">>,2.0},{3,nil,10.0}]}`},
 		})
 		requireQuiet(t, b)
