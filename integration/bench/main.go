@@ -1,6 +1,6 @@
-// Command bench compares the speed of a Go node and an Erlang node on this machine:
+// Command bench compares the speed of a Go node with that of other nodes, a port, HTTP and gRPC on this machine:
 //
-//	make bench            # everything, takes a few minutes
+//	make bench            # everything, takes ten minutes
 //	go run ./integration/bench -h
 //
 // An Erlang node, the driver, runs each workload with each of these peers. The workloads are functions of
@@ -14,8 +14,8 @@
 //
 // What limits each workload:
 //
-//   - Round trips: waking threads. On an idle machine, the reply of a Go process is often written by another thread
-//     than the one that has received the message. On a busy one, where both run on one thread, the Go node is ahead.
+//   - Round trips: waking threads that then find nothing to do, as docs/performance.md shows. On a busy machine, where
+//     threads are awake anyway, the Go node is ahead.
 //   - Calls of a service: GenServer.call sends three signals, which wake Go more than once. It would wake less often if
 //     the function ran before the connection is read again, as for a single call of an exported function. But then a
 //     slow function would hold up everything else.
