@@ -3,6 +3,7 @@ package integration
 import (
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -190,5 +191,24 @@ func TestFormBesideServices(t *testing.T) {
 			evalWithin(t, b, "5", "length(nodes())")
 		}
 		requireSteady(t, nodes)
+	})
+}
+
+// TestProbesOverlap plays two probes of one pair, by two Go nodes. The second begins while the connection of the first
+// is there, and has to close the one that it opens later. Otherwise, the nodes stay hidden from each other for ever.
+func TestProbesOverlap(t *testing.T) {
+	eachRelease(t, func(t *testing.T, c *cluster) {
+		visit, err := os.ReadFile("../node/internal/former/visit.erl")
+		require.NoError(t, err)
+		a := c.beam("a")
+		c.beam("b")
+		eval(t, a, "{['b@127.0.0.1'],[]}", `B = 'b@127.0.0.1', true = net_kernel:hidden_connect_node(B),
+			%s
+			Leave([B]),
+			Kept = nodes(hidden),
+			true = erlang:disconnect_node(B),
+			gonode_test:wait(fun() -> net_kernel:hidden_connect_node(B) end),
+			Leave([B]),
+			{Kept, nodes(hidden)}`, visit)
 	})
 }
