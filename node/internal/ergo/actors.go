@@ -27,20 +27,11 @@ func (r actors) NameOf(pid gen.PID) gen.Atom {
 
 func (r actors) Exists(pid gen.PID) bool { return r.exists(pid) }
 
-// Watch makes Ergo tell the warden when an actor ends. Nothing else does: Ergo has the option
-// gen.NodeOptions.TargetManager for monitors of one's own, but doesn't read it.
 func (r actors) Watch(pid gen.PID) error {
-	if r.table.Has(pid) {
-		// see hosted.ProcessTerminate; the time that Ergo takes for the end of a process grows with the number of its
-		// monitors
+	if r.table.Has(pid) { // see hosted.ProcessTerminate
 		return nil
 	}
-	if err := r.RouteMonitorPID(r.warden.PID(), pid); err != nil {
-		return err
-	}
-	// The process may have ended just before Ergo added the monitor, which would then never fire.
-	_, err := r.ProcessState(pid)
-	return err
+	return r.watch(pid)
 }
 
 func (r actors) Stop(pid gen.PID, reason error) {

@@ -129,7 +129,7 @@ func (r *Runtime) KeepServer(name gen.Atom, factory gen.ProcessFactory) error {
 		if err != nil {
 			return pid, err
 		}
-		_ = actors{r}.Watch(pid) // if it has ended already, the name is free
+		_ = r.watch(pid) // if it has ended already, the name is free
 		r.table.Add(pid, server{actors{r}}, Decoded)
 		return pid, r.watchName(name)
 	})
