@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gonode/integration/beam"
 	"gonode/integration/needs"
 	"gonode/internal/certtest"
 	"gonode/internal/freeport"
@@ -262,5 +263,35 @@ func TestInside(t *testing.T) {
 			return !strings.Contains(get(t, port, "/metrics"), `gonode_node_memory_bytes{node="shop@`)
 		})
 		run.stop(syscall.SIGINT)
+	})
+}
+
+// TestRemedies types the commands for nodes that aren't connected, and for applications that don't run. Package compose
+// has those for servers.
+func TestRemedies(t *testing.T) {
+	oneRelease(t, func(t *testing.T, c *cluster) {
+		tolerant := func(o *beam.Options) { o.Args = []string{"-kernel", "prevent_overlapping_partitions", "false"} }
+		web1, web2, web3 := c.beam("web1", tolerant), c.beam("web2", tolerant), c.beam("web3", tolerant)
+		for _, n := range []*beam.Node{web1, web2, web3} {
+			eval(t, n, "ok", "pong = net_adm:ping('web1@127.0.0.1'), gonode_crashes:run(#{}, [])")
+		}
+		evalWithin(t, web3, "2", "length(nodes())")
+		follow := func(words string) {
+			commands := c.finds("web1", words).Run
+			c.shell(commands[len(commands)-1]).exits(0)
+		}
+		const runs = "lists:keymember(shop, 1, application:which_applications())"
+
+		eval(t, web2, "ok", "application:stop(shop)")
+		follow("web2 runs without shop, which other nodes with its task run")
+		eval(t, web2, "true", runs)
+
+		eval(t, web3, "true", "{links, [Top]} = process_info(whereis(impostor), links), exit(Top, kill)")
+		follow("web3 runs without shop, which has stopped after an error")
+		eval(t, web3, "true", runs)
+
+		eval(t, web2, "true", "global:sync(), erlang:disconnect_node('web3@127.0.0.1')")
+		follow("web2 and web3 aren't connected")
+		eval(t, web2, "true", "lists:member('web3@127.0.0.1', nodes())")
 	})
 }

@@ -165,7 +165,7 @@ servers() {
   # shellcheck disable=SC2086
   integration/otp.sh --unpack "$version" "$root" $packages
   system "$root"
-  for name in rabbitmq-server rabbitmqctl rabbitmq-diagnostics; do
+  for name in rabbitmq-server rabbitmqctl rabbitmq-diagnostics rabbitmq-upgrade; do
     rm -f "$root/usr/sbin/$name"
     printf '#!/bin/sh\nexec /usr/lib/rabbitmq/bin/%s "$@"\n' "$name" > "$root/usr/sbin/$name"
     chmod 755 "$root/usr/sbin/$name"

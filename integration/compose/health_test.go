@@ -122,7 +122,8 @@ func (v server) verifyRecipes(t *testing.T, node string) map[string]string {
 	return table
 }
 
-// TestRabbitMQ checks a cluster while it is healthy, and then after a partition and with an alarm.
+// TestRabbitMQ checks a cluster while it is healthy, and then with an alarm and after a partition, which it repairs
+// with what gonode doctor says.
 func TestRabbitMQ(t *testing.T) {
 	s := newStack(t, "gonode", "gonode-servers")
 	t.Parallel()
@@ -143,6 +144,12 @@ func TestRabbitMQ(t *testing.T) {
 	nodes[0].succeeds(t, "rabbitmqctl set_vm_memory_high_watermark 0")
 	nodes[0].succeeds(t, table["rabbitmq-diagnostics check_alarms"]+" > /dev/null; test $? = 6")
 	nodes[0].finds(t, node, "RabbitMQ is split: ", "blocks all publishers: it lacks memory")
+
+	nodes[0].succeeds(t, "rabbitmqctl set_vm_memory_high_watermark 0.4")
+	nodes[0].follow(t, node, "split")
+	for _, v := range nodes {
+		v.succeeds(t, `rabbitmqctl await_online_nodes 2 && rabbitmqctl cluster_status --formatter json | grep -F '"partitions":{}'`)
+	}
 }
 
 // TestEjabberd checks a healthy node, and that a recipe notices when ejabberd stops.
@@ -157,11 +164,12 @@ func TestEjabberd(t *testing.T) {
 }
 
 // TestElixir shows that functions of Elixir are called, and their exceptions printed, as in Elixir.
-func TestElixir(t *testing.T) {
-	s := newStack(t, "gonode", "gonode-servers")
-	t.Parallel()
-	v := servers(t, s, "exec elixir --name app@127.0.0.1 --no-halt")[0]
+func TestElixir(t *testing.T) { eachServers(t, testElixir) }
+
+func testElixir(t *testing.T, s *stack, image string) {
+	v := serversOf(t, s, image, "exec elixir --name app@127.0.0.1 --no-halt")[0]
 	v.succeeds(t, "gonode ping app@127.0.0.1")
+	v.finds(t, "app@127.0.0.1") // nothing
 	for line, want := range map[string]string{
 		`String.upcase '["abc"]'`:                             `<<"ABC">>`,
 		`String.upcase '["abc"]' --expect '"ABC"'`:            `<<"ABC">>`,

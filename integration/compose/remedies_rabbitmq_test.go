@@ -28,6 +28,14 @@ func TestRemediesRabbitMQ(t *testing.T) {
 	complete()
 	nodes[0].finds(t, node) // nothing
 
+	nodes[1].succeeds(t, "rabbitmqctl stop_app")
+	nodes[0].follow(t, node, "stopped")
+	complete()
+
+	nodes[1].succeeds(t, "rabbitmq-upgrade drain")
+	nodes[0].follow(t, node, "stopped")
+	nodes[1].succeeds(t, "rabbitmq-diagnostics check_port_listener 5672")
+
 	s.docker(t, "rm", "-f", nodes[2].name)
 	nodes[2].start(t, start)
 	nodes[0].follow(t, node, "stranger")

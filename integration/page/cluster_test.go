@@ -191,6 +191,7 @@ func TestPage(t *testing.T) {
 	p = chrome.open(t, openView(t, nodes["web1"]), screen{width: 1280, height: 800, scale: 1.5})
 	p.until(shows("#details", "Shop.Orders waits for data from the network"))
 	if *picture != "" {
+		p.until(shows("#history", "The last 40 s") + " || " + shows("#history", "The last 50 s"))
 		p.until(shows("#summary", "asked 1 s ago"))
 		p.picture(*picture)
 		dark := chrome.open(t, eval[string](p, "location.href"), screen{width: 1280, height: 800, scale: 1.5, dark: true})

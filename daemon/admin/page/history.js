@@ -12,7 +12,7 @@ const figures = [["CPU", "cpu", percent, 20], ["Memory", "memory", size, 1e6], [
 function period(trends) {
   const lines = Object.values(trends.nodes)
   const end = Math.max(...lines.map(line => line.at(-1).time))
-  return { begin: Math.min(end - 60, ...lines.map(line => line[0].time)), end, pause: Math.max(longestPause, 2 * trends.step_s) }
+  return { begin: Math.min(...lines.map(line => line[0].time)), end, pause: Math.max(longestPause, 2 * trends.step_s) }
 }
 
 const highest = (points, key) => points.reduce((most, p) => p[key] > most[key] ? p : most)
@@ -34,7 +34,7 @@ const peak = (p, key, format) => p[key] ? `highest ${format(p[key])} at ${clock(
 // overview returns the lines of the members, those with problems first. All have the same scale, so that one that differs stands out.
 export function overview(trends, cluster, found) {
   const troubled = new Map(cluster.problems.toReversed().flatMap(p => p.nodes.map(node => [node, p.level])))
-  const members = cluster.members.filter(m => trends.nodes[m.node] && (!found || found.has(m.node)))
+  const members = cluster.members.filter(m => trends.nodes[m.node]?.length > 1 && (!found || found.has(m.node)))
     .toSorted((a, b) => troubled.has(b.node) - troubled.has(a.node))
   if (members.length === 0) return []
 

@@ -60,7 +60,7 @@ async function refresh() {
     next.members = [...next.members, ...next.gone ?? []].sort(byName)
     cluster = next
     lost = undefined
-    if (Date.now() - trendsAsked >= trendsInterval || Object.keys(trends.nodes).length === 0) {
+    if (Date.now() - trendsAsked >= trendsInterval || !Object.values(trends.nodes).some(line => line.length > 1)) {
       trendsAsked = Date.now()
       trends = await get("history").catch(() => trends)
     }
