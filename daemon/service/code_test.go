@@ -43,12 +43,15 @@ func (b *syncBuffer) String() string {
 }
 
 // TestOptionsThatFail shows that each function in daemon.Options may panic, end its goroutine or hang: the program ends
-// in time, and names the function and the line. If Start or Stop fails, the exit code says so.
+// in time, and names the function and the line. Unless that is Ready, the exit code says so.
 func TestOptionsThatFail(t *testing.T) {
 	functions := map[string]struct {
 		program func(act func()) Program
 		isFatal bool
 	}{
+		"Options.Configure": {func(act func()) Program {
+			return Program{Configure: func(*node.Config) { act() }}
+		}, true},
 		"Options.Start": {func(act func()) Program {
 			return Program{Start: func(context.Context, *node.Node) error { act(); return nil }}
 		}, true},

@@ -1,9 +1,11 @@
 package service
 
 import (
+	"context"
 	"slices"
 
 	"gonode/internal/cli"
+	"gonode/internal/safe"
 	"gonode/node"
 	"gonode/strategy"
 )
@@ -13,10 +15,16 @@ type custom struct{ before, after node.Config }
 
 // customize lets the program change the configuration. Strategies are created again, because they may depend on the
 // changes.
-func (active *activeConfig) customize(cfg *node.Config, configure func(*node.Config)) (err error) {
+func (active *activeConfig) customize(ctx context.Context, cfg *node.Config, configure func(*node.Config)) error {
 	active.custom.before = *cfg
 	active.custom.before.Topologies = slices.Clone(cfg.Topologies)
-	configure(cfg)
+	err := safe.Run(ctx, func() error {
+		configure(cfg)
+		return nil
+	})
+	if err != nil {
+		return safe.Blame("Options.Configure", err)
+	}
 	active.custom.after = *cfg
 	active.env.Self = cfg.Name
 	active.env.EPMDPort = cfg.EPMDPort

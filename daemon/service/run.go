@@ -104,7 +104,7 @@ func (r *runner) run(ctx context.Context, fs *pflag.FlagSet) error {
 		r.program.Log(cfg.Logger)
 	}
 	if r.program.Configure != nil {
-		if err := active.customize(&cfg, r.program.Configure); err != nil {
+		if err := active.customize(ctx, &cfg, r.program.Configure); err != nil {
 			return fmt.Errorf("run: %w", err)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"ergo.services/ergo/gen"
 
 	"gonode/etf"
+	"gonode/internal/safe"
 	"gonode/node"
 )
 
@@ -145,9 +146,7 @@ func (t *tools) values() map[string][]Metric {
 		{Name: "vm_total_run_queue_lengths_total", Value: waiting}, {Name: "vm_total_run_queue_lengths_cpu", Value: waiting},
 		{Name: "vm_total_run_queue_lengths_io", Value: 0},
 	}
-	if t.Metrics != nil {
-		all = append(all, t.Metrics()...)
-	}
+	all = append(all, t.programMetrics()...)
 	values := make(map[string][]Metric)
 	for _, m := range all {
 		values[m.Name] = append(values[m.Name], m)
@@ -157,6 +156,28 @@ func (t *tools) values() map[string][]Metric {
 	}
 	return values
 }
+
+// programMetrics returns the values of Options.Metrics, or none if that fails.
+func (t *tools) programMetrics() []Metric {
+	if t.Metrics == nil {
+		return nil
+	}
+	found := make(chan []Metric, 1) // the function may return long after its time
+	err := t.metricsGate.Run(metricsTime, func() error {
+		found <- t.Metrics()
+		return nil
+	})
+	safe.Log(t.node.Logger(), "observe.Options.Metrics", err)
+	select {
+	case values := <-found:
+		return values
+	default:
+		return nil
+	}
+}
+
+// metricsTime limits the time for Options.Metrics.
+const metricsTime = 5 * time.Second
 
 // send sends the values to a page: {telemetry, [{Index, Label, Value, Microseconds}]}.
 func (p *page) send(box *node.Mailbox, values map[string][]Metric, now time.Time) {

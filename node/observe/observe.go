@@ -25,6 +25,7 @@ import (
 
 	"gonode/etf"
 	"gonode/internal/contract"
+	"gonode/internal/safe"
 	"gonode/node"
 	"gonode/node/internal/process"
 )
@@ -35,7 +36,7 @@ type Options struct {
 	Version string // its version
 
 	// Metrics returns the values of the program's metrics. LiveDashboard shows those that are in the list of its own
-	// application.
+	// application. If it panics, or takes more than 5 seconds, that is logged, and the charts go on without them.
 	Metrics func() []Metric
 }
 
@@ -52,6 +53,8 @@ type tools struct {
 	node  *node.Node
 	table *process.Table // the processes of the node
 	began time.Time
+
+	metricsGate safe.Gate
 
 	mu     sync.Mutex
 	guests map[gen.Atom]struct{} // nodes that may use LiveDashboard
