@@ -174,7 +174,8 @@ type Config struct {
 	// Set by tests.
 	maxRelations int
 	drainTime    time.Duration
-	maxMailbox   int // messages
+	maxMailbox   int  // messages
+	asksEPMD     bool // Resolve is the default
 }
 
 // Resolver returns the "host:port" on which the node called name listens.
@@ -282,6 +283,7 @@ func (c Config) complete() (Config, error) {
 		c.Dial = func(ctx context.Context, address string) (net.Conn, error) { return redial.Dial(ctx, "tcp", address) }
 	}
 	if c.Resolve == nil && (c.EPMD != epmd.None || c.NamedBy != "") {
+		c.asksEPMD = true
 		c.Resolve = ResolveEPMD(epmd.Client{Port: c.EPMDPort, Timeout: c.SetupTime})
 	}
 	for _, p := range c.Permissions {

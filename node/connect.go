@@ -302,6 +302,9 @@ func (n *Node) resolve(ctx context.Context, peer, host string) (address, source 
 		return address, "without epmd, it must listen on the same port as this node", err
 	}
 	address, err = n.cfg.Resolve(ctx, peer)
+	if !n.cfg.asksEPMD {
+		return address, "its name was resolved to this address", err
+	}
 	return address, "epmd has registered it there", err
 }
 
