@@ -169,6 +169,35 @@ IO.puts("fine")`, writeClient(t, c, "jobs@first@127.0.0.1", "Jobs")))
 	})
 }
 
+// TestMethodsOfStreams shows that Timeout limits the wait for an item, and Workers the streams that are open.
+func TestMethodsOfStreams(t *testing.T) {
+	withElixir(t, func(t *testing.T, c *cluster) {
+		oneItem := func(ctx context.Context) iter.Seq[int] {
+			return func(yield func(int) bool) {
+				if yield(1) {
+					<-ctx.Done()
+				}
+			}
+		}
+		require.NoError(t, node.ServeMethods(c.goNode("log"), "log", node.Methods{
+			"impatient": node.Method{Func: oneItem, Timeout: 2 * time.Second},
+			"single":    node.Method{Func: oneItem, Workers: 1},
+		}))
+		script, _ := c.script(fmt.Sprintf(`
+Code.compile_file(%q)
+Application.put_env(:log, Log, servers: [{:log, :"log@127.0.0.1"}], timeout: 60_000)
+:timeout = try do Enum.to_list(Log.impatient()) catch :exit, {reason, _} -> reason end
+
+parent = self()
+spawn(fn -> Enum.each(Log.single(), &send(parent, {:item, &1})) end)
+receive do {:item, 1} -> :ok end
+:overloaded = try do Enum.take(Log.single(), 1) rescue e in ErlangError -> e.original end
+[1] = Enum.take(Log.impatient(), 1)
+IO.puts("fine")`, writeClient(t, c, "log@log@127.0.0.1", "Log")))
+		script.prints("fine")
+	})
+}
+
 // TestStreamsHeldUp shows that a reader that is slow, idle or hangs delays only its own stream.
 func TestStreamsHeldUp(t *testing.T) {
 	withElixir(t, func(t *testing.T, c *cluster) {

@@ -1,9 +1,12 @@
 package integration
 
 import (
+	"encoding/pem"
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -28,6 +31,9 @@ func TestTLSOptions(t *testing.T) {
 	ca := certtest.New(t)
 	cert := ca.Issue("node.pem", []string{"127.0.0.1"}, certtest.IP("127.0.0.1"))
 	base := fmt.Sprintf("{certfile, %q}, {keyfile, %q}, {cacertfile, %q}, {verify, verify_peer}", cert, cert, ca.File)
+	dhfile := filepath.Join(t.TempDir(), "dh.pem")
+	parameters := pem.EncodeToMemory(&pem.Block{Type: "DH PARAMETERS", Bytes: []byte{48, 6, 2, 1, 23, 2, 1, 5}})
+	require.NoError(t, os.WriteFile(dhfile, parameters, 0o600))
 	const unsupported = "options not supported"
 	rows := []struct{ option, ours string }{ // ours: why a Go node doesn't start
 		{"{depth, 1}", ""},
@@ -52,6 +58,12 @@ func TestTLSOptions(t *testing.T) {
 		{"{honor_ecc_order, true}", ""},
 		{"{middlebox_comp_mode, true}", ""},
 		{"{keep_secrets, true}", ""},
+		{"{log_alert, false}", ""},
+		{"{session_tickets, disabled}", ""},
+		{"{sender_spawn_opts, []}", ""},
+		{"{receiver_spawn_opts, []}", ""},
+		{"{dh, <<48, 6, 2, 1, 23, 2, 1, 5>>}", ""},
+		{fmt.Sprintf("{dhfile, %q}", dhfile), ""},
 		{"{eccs, [secp256r1]}", unsupported},
 		{"{signature_algs, [{sha256, ecdsa}]}", unsupported},
 		{"{supported_groups, [x25519]}", unsupported},
@@ -62,8 +74,8 @@ func TestTLSOptions(t *testing.T) {
 		release, err := strconv.Atoi(c.release)
 		require.NoError(t, err)
 		for _, row := range rows {
-			if release < 25 && strings.Contains(row.option, "certs_keys") {
-				continue // an option of OTP 25
+			if release < 25 && (strings.Contains(row.option, "certs_keys") || strings.Contains(row.option, "spawn_opts")) {
+				continue // options of OTP 25
 			}
 			for role, accepts := range sslAccepts {
 				options := map[string]string{"client": base, "server": base}
@@ -92,6 +104,8 @@ func TestTLSEffects(t *testing.T) {
 	known := ca.Issue("known.pem", []string{"127.0.0.1"}, ip)
 	deep := between.Issue("deep.pem", []string{"127.0.0.1"}, ip)
 	named := ca.Issue("named.pem", []string{"db.shop.test"})
+	wildcard := ca.Issue("wildcard.pem", []string{"*.shop.test"})
+	const likeHTTPS = "{customize_hostname_check, [{match_fun, public_key:pkix_verify_hostname_match_fun(https)}]}"
 	authorities := fmt.Sprintf("{cacertfile, %q}, {verify, verify_peer}", ca.File)
 	rows := []struct {
 		server, more, client string
@@ -105,6 +119,8 @@ func TestTLSEffects(t *testing.T) {
 		{named, "", authorities, false},
 		{named, "", authorities + `, {server_name_indication, "db.shop.test"}`, true},
 		{named, "", authorities + ", {server_name_indication, disable}", true},
+		{wildcard, "", authorities + `, {server_name_indication, "db.shop.test"}, ` + likeHTTPS, true},
+		{wildcard, "", authorities + `, {server_name_indication, "db.eu.shop.test"}, ` + likeHTTPS, false},
 		{known, ", {versions, ['tlsv1.3']}", authorities + ", {versions, ['tlsv1.2']}", false},
 		{known, ", {versions, ['tlsv1.2']}", authorities + ", {versions, ['tlsv1.2']}", true},
 	}

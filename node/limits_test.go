@@ -2,8 +2,10 @@ package node
 
 import (
 	"context"
+	"iter"
 	"runtime/debug"
 	"testing"
+	"time"
 
 	"ergo.services/ergo/gen"
 	"github.com/stretchr/testify/require"
@@ -58,4 +60,28 @@ func TestSmallContainer(t *testing.T) {
 		t, b.Call(within(t), to, make([]byte, 17<<20), etf.OK(nil)), "too large: the limit (max_frame) is 16777216",
 	)
 	require.Len(t, a.Nodes(), 1)
+}
+
+// TestMemoryOfStreams refuses a stream at once while items that nobody reads take all the memory, and not afterwards.
+func TestMemoryOfStreams(t *testing.T) {
+	a, b := twoNodes(t)
+	a.maxUnread = 1 << 20
+	require.NoError(t, ServeMethods(a, "images", Methods{"all": func() iter.Seq[[]byte] {
+		return func(yield func([]byte) bool) {
+			for yield(make([]byte, 2<<20)) {
+			}
+		}
+	}}))
+	reader := mailbox(t, b, "")
+	open := func(stream *gen.PID) error {
+		return reader.Call(within(t), gen.ProcessID{Name: "images", Node: a.name}, gen.Atom("all"), etf.OK(stream))
+	}
+	var first gen.PID
+	require.NoError(t, open(&first))
+	require.Eventually(t, func() bool { return a.streams.bytes.Load() > 0 }, patience, time.Millisecond)
+	require.ErrorContains(t, open(new(gen.PID)), "overloaded")
+
+	require.NoError(t, reader.Exit(first, gen.Atom("shutdown")))
+	require.Eventually(t, func() bool { return a.streams.bytes.Load() == 0 }, patience, time.Millisecond)
+	require.NoError(t, open(new(gen.PID)))
 }

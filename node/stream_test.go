@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"log/slog"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -264,8 +265,17 @@ func TestStreamDrain(t *testing.T) {
 
 // A cast has no reader.
 func TestStreamCast(t *testing.T) {
-	_, elixir, p := servePrices(t)
+	synctest.Test(t, testStreamCast)
+}
+
+func testStreamCast(t *testing.T) {
+	var log strings.Builder
+	n, elixir := nodetest.Pair(t, func(c *node.Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
+	p := prices{make(chan error, 100)}
+	require.NoError(t, node.ServeMethods(n, "prices", p.methods()))
 	elixir.Cast("prices", `:forever`)
 	elixir.Call("prices", `:short`).Returns(`{:ok, "quick"}`)
+	synctest.Wait()
+	require.Contains(t, log.String(), "forever returns a stream, so it has no use for a cast")
 	require.Empty(t, p.ended)
 }
