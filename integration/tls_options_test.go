@@ -60,6 +60,7 @@ func TestTLSOptions(t *testing.T) {
 		{"{keep_secrets, true}", ""},
 		{"{log_alert, false}", ""},
 		{"{session_tickets, disabled}", ""},
+		{"{reuse_session, <<1>>}", ""},
 		{"{sender_spawn_opts, []}", ""},
 		{"{receiver_spawn_opts, []}", ""},
 		{"{dh, <<48, 6, 2, 1, 23, 2, 1, 5>>}", ""},
@@ -78,6 +79,9 @@ func TestTLSOptions(t *testing.T) {
 				continue // options of OTP 25
 			}
 			for role, accepts := range sslAccepts {
+				if role == "server" && strings.Contains(row.option, "reuse_session,") {
+					continue // its value would be a function of Erlang
+				}
 				options := map[string]string{"client": base, "server": base}
 				options[role] += ", " + row.option
 				tls, err := tlsdist.New(
