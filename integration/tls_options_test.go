@@ -135,7 +135,7 @@ func TestTLSEffects(t *testing.T) {
 			port := b.Eval(t, fmt.Sprintf(`begin Self = self(), spawn(fun() ->
 				{ok, L} = ssl:listen(0, [{ip, {127,0,0,1}}, {certfile, %q}, {keyfile, %[1]q}%s]),
 				{ok, {_, Port}} = ssl:sockname(L), Self ! {port, Port},
-				Accept = fun Accept() -> {ok, S} = ssl:transport_accept(L), ssl:handshake(S, 10000), Accept() end, Accept()
+				Accept = fun Accept() -> {ok, S} = ssl:transport_accept(L), catch ssl:handshake(S, 10000), Accept() end, Accept()
 				end), receive {port, Port} -> Port end end`, row.server, row.more))
 			name := ""
 			if !strings.Contains(row.client, "server_name_indication") { // as the distribution does

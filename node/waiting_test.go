@@ -52,10 +52,14 @@ func TestLostMessages(t *testing.T) {
 		send()
 		require.Eventually(t, func() bool { return a.Stats().Lost["b@127.0.0.1"] == total }, patience, time.Millisecond)
 	}
+	logs := func(times int) { // the log follows the counter
+		require.Eventually(t, func() bool { return log.count("messages are lost") >= times }, patience, time.Millisecond)
+		require.Equal(t, times, log.count("messages are lost"))
+	}
 	lose(1)
 	lose(2)
 	lose(3)
-	require.Equal(t, 1, log.count("messages are lost"))
+	logs(1)
 
 	b := start(t, "b@127.0.0.1", port)
 	require.NoError(t, a.Connect(within(t), b.Name()))
@@ -64,7 +68,7 @@ func TestLostMessages(t *testing.T) {
 	require.NoError(t, b.Shutdown(within(t)))
 	<-conn.Gone()
 	lose(4)
-	require.Equal(t, 2, log.count("messages are lost"))
+	logs(2)
 	require.Equal(t, 2, log.count("peer=b@127.0.0.1 error="))
 }
 
