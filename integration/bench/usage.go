@@ -15,7 +15,7 @@ type usage struct {
 	wakeups int64         // how often a thread of the peer has got a core
 }
 
-// result is what a workload returns, and what it has used.
+// result holds the two values that a workload returns, and its usage.
 type result struct {
 	a, b int64
 	usage

@@ -122,8 +122,8 @@ func (v server) verifyRecipes(t *testing.T, node string) map[string]string {
 	return table
 }
 
-// TestRabbitMQ checks a cluster while it is healthy, and then with an alarm and after a partition, which it repairs
-// with what gonode doctor says.
+// TestRabbitMQ checks a healthy cluster, an alarm and a partition. It repairs the partition with the commands that
+// gonode doctor prints.
 func TestRabbitMQ(t *testing.T) {
 	s := newStack(t, "gonode", "gonode-servers")
 	t.Parallel()

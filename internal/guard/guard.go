@@ -164,7 +164,8 @@ func (m Message) In(s *Session) Message {
 	return m
 }
 
-// Takes reports whether m may be sent on a connection, which is any comparable value. It is then taken as sent there.
+// Takes reports whether m may be sent on conn, a comparable value that identifies a connection. A list of members binds
+// its session to that connection.
 func (m Message) Takes(conn any) bool {
 	if m.session == nil {
 		return true

@@ -49,7 +49,7 @@ type Node struct {
 	Pulses []Pulse `json:"pulses,omitempty"` // the latest last
 	Look   *Look   `json:"look,omitempty"`   // nil before the first one
 
-	Inside   *Inside    `json:"inside,omitempty"`   // nil unless somebody has asked, or its memory has grown
+	Inside   *Inside    `json:"inside,omitempty"`   // nil until a click or growing memory asks for it
 	Restarts []Restarts `json:"restarts,omitempty"` // the latest last
 }
 

@@ -26,7 +26,7 @@ type Inside struct {
 type Process struct {
 	Name     string `json:"name"`     // its registered name, or its pid and its first function
 	Memory   int64  `json:"memory"`   // in bytes, without large binaries
-	Binaries int64  `json:"binaries"` // its share of those that it keeps, in bytes
+	Binaries int64  `json:"binaries"` // its share of large binaries, in bytes
 	Messages int64  `json:"messages"`
 	Work     int64  `json:"work"` // reductions in a second; on a Go node, messages and calls
 }

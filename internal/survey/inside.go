@@ -49,7 +49,7 @@ func (s Sample) Take(ctx context.Context, ask evaluate.Call, result any) error {
 	return err
 }
 
-// inquiry is a question for what is inside a node.
+// inquiry is one request for a health.Inside. Concurrent callers share its result.
 type inquiry struct {
 	begin time.Time
 	done  chan struct{} // closed when the other fields are set

@@ -213,7 +213,7 @@ func (s *Survey) Trends() health.Trends {
 	return s.history.Trends(time.Now())
 }
 
-// with calls f with what is known about a node, unless it has gone. It holds the lock meanwhile.
+// with calls f for the record of a node, with the lock held. It does nothing if the node has gone.
 func (s *Survey) with(name string, f func(*known)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
