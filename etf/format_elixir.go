@@ -1,6 +1,7 @@
 package etf
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"math/big"
@@ -17,10 +18,13 @@ import (
 // FormatElixir returns a term on one line, as IEx prints it. The keys of maps are sorted. Go values are printed as
 // other nodes receive them. The text is truncated to about max bytes and "...".
 func FormatElixir(term any, max int) string {
+	if max < 0 {
+		max = 0
+	}
 	p := elixirPrinter{max: max}
 	p.term(term, maxElixirDepth)
-	if text := p.String(); len(text) > max {
-		return strings.ToValidUTF8(text[:max], "") + "..."
+	if p.full() {
+		return strings.ToValidUTF8(p.String()[:max], "") + "..."
 	}
 	return p.String()
 }
@@ -34,6 +38,16 @@ type elixirPrinter struct {
 	max int
 }
 
+func (p *elixirPrinter) full() bool { return p.Len() > p.max }
+
+// head returns as much of a binary as can be shown, and at least one character more.
+func (p *elixirPrinter) head(b []byte) []byte {
+	if len(b)-utf8.UTFMax > p.max {
+		return b[:p.max+utf8.UTFMax]
+	}
+	return b
+}
+
 func (p *elixirPrinter) text(parts ...string) {
 	for _, s := range parts {
 		p.WriteString(s)
@@ -41,7 +55,7 @@ func (p *elixirPrinter) text(parts ...string) {
 }
 
 func (p *elixirPrinter) term(term any, depth int) {
-	if depth == 0 || p.Len() > p.max {
+	if depth == 0 || p.full() {
 		p.text("...")
 		return
 	}
@@ -52,8 +66,6 @@ func (p *elixirPrinter) term(term any, depth int) {
 		p.atom(v)
 	case int64:
 		p.text(strconv.FormatInt(v, 10))
-	case *big.Int:
-		p.text(v.String())
 	case float64:
 		p.text(strings.Replace(Format(v), "e+", "e", 1))
 	case []byte:
@@ -72,8 +84,8 @@ func (p *elixirPrinter) term(term any, depth int) {
 		p.text("#PID", Format(v))
 	case gen.Ref:
 		p.text("#Reference", strings.TrimPrefix(Format(v), "#Ref"))
-	case BitString, Port, Fun, Export, Record:
-		p.text(Format(v))
+	case *big.Int, BitString, Port, Fun, Export, Record:
+		p.text(FormatLimit(v, p.max))
 	default:
 		var converted any
 		if err := Convert(term, &converted); err != nil {
@@ -86,13 +98,18 @@ func (p *elixirPrinter) term(term any, depth int) {
 
 func (p *elixirPrinter) all(start string, terms []any, end string, depth int) {
 	p.text(start)
-	for i, v := range terms {
+	p.each(len(terms), func(i int) { p.term(terms[i], depth-1) })
+	p.text(end)
+}
+
+// each prints n elements with commas between them, until the text is long enough.
+func (p *elixirPrinter) each(n int, element func(i int)) {
+	for i := 0; i < n && !p.full(); i++ {
 		if i > 0 {
 			p.text(", ")
 		}
-		p.term(v, depth-1)
+		element(i)
 	}
-	p.text(end)
 }
 
 // bareElixirAtom matches atoms without quotes.
@@ -126,7 +143,7 @@ func (p *elixirPrinter) pairKey(a gen.Atom) {
 
 func (p *elixirPrinter) list(l List, depth int) {
 	if s, ok := charlist(l); ok {
-		p.text("~c", quoteElixir(s))
+		p.text("~c", quoteElixir(string(p.head(s))))
 		return
 	}
 	if !isKeywordList(l) {
@@ -134,14 +151,11 @@ func (p *elixirPrinter) list(l List, depth int) {
 		return
 	}
 	p.text("[")
-	for i, v := range l {
-		if i > 0 {
-			p.text(", ")
-		}
-		pair := v.(Tuple)
+	p.each(len(l), func(i int) {
+		pair := l[i].(Tuple)
 		p.pairKey(pair[0].(gen.Atom))
 		p.term(pair[1], depth-1)
-	}
+	})
 	p.text("]")
 }
 
@@ -157,66 +171,70 @@ func isKeywordList(l List) bool {
 	})
 }
 
-func (p *elixirPrinter) mapTerm(m Map, depth int) {
-	m = slices.Clone(m)
-	key := func(pair Pair) string { return FormatElixir(pair.Key, p.max) }
-	slices.SortStableFunc(m, func(a, b Pair) int { return cmp.Compare(key(a), key(b)) })
-	p.text("%")
-	if i := slices.IndexFunc(m, func(pair Pair) bool { return pair.Key == gen.Atom("__struct__") }); i >= 0 {
-		if name, ok := m[i].Value.(gen.Atom); ok && elixirModule.MatchString(strings.TrimPrefix(string(name), "Elixir.")) {
-			p.atom(name)
-			m = slices.Delete(m, i, i+1)
-		}
-	}
-	p.text("{")
-	isAtom := func(pair Pair) bool {
-		a, ok := pair.Key.(gen.Atom)
-		return ok && !strings.HasPrefix(string(a), "Elixir.")
-	}
-	allAtoms := !slices.ContainsFunc(m, func(pair Pair) bool { return !isAtom(pair) })
+// printedPair is a pair with the text of its key.
+type printedPair struct {
+	Pair
+	text string
+}
+
+// sorted returns the pairs of m, sorted by the text of their keys. It prints each key once, since keys may be maps.
+func (p *elixirPrinter) sorted(m Map, depth int) []printedPair {
+	pairs := make([]printedPair, len(m))
 	for i, pair := range m {
-		if i > 0 {
-			p.text(", ")
-		}
-		if allAtoms {
-			p.pairKey(pair.Key.(gen.Atom))
-		} else {
-			p.term(pair.Key, depth-1)
-			p.text(" => ")
-		}
-		p.term(pair.Value, depth-1)
+		key := elixirPrinter{max: p.max}
+		key.term(pair.Key, depth-1)
+		pairs[i] = printedPair{pair, key.String()}
 	}
+	slices.SortStableFunc(pairs, func(a, b printedPair) int { return cmp.Compare(a.text, b.text) })
+	return pairs
+}
+
+func (p *elixirPrinter) mapTerm(m Map, depth int) {
+	pairs := p.sorted(m, depth)
+	p.text("%")
+	if name := m.module(); elixirModule.MatchString(strings.TrimPrefix(string(name), "Elixir.")) {
+		p.atom(name)
+		pairs = slices.DeleteFunc(pairs, func(pair printedPair) bool { return pair.Key == structKey })
+	}
+	allAtoms := !slices.ContainsFunc(pairs, func(pair printedPair) bool {
+		a, ok := pair.Key.(gen.Atom)
+		return !ok || strings.HasPrefix(string(a), "Elixir.")
+	})
+	p.text("{")
+	p.each(len(pairs), func(i int) {
+		if allAtoms {
+			p.pairKey(pairs[i].Key.(gen.Atom))
+		} else {
+			p.text(pairs[i].text, " => ")
+		}
+		p.term(pairs[i].Value, depth-1)
+	})
 	p.text("}")
 }
 
 func (p *elixirPrinter) binary(b []byte) {
-	if utf8.Valid(b) && !strings.ContainsFunc(string(b), func(r rune) bool { return !isElixirPrintable(r) }) {
-		p.text(quoteElixir(string(b)))
+	if utf8.Valid(b) && !bytes.ContainsFunc(b, func(r rune) bool { return !isElixirPrintable(r) }) {
+		p.text(quoteElixir(string(p.head(b))))
 		return
 	}
 	p.text("<<")
-	for i, c := range b {
-		if i > 0 {
-			p.text(", ")
-		}
-		p.text(strconv.Itoa(int(c)))
-	}
+	p.each(len(b), func(i int) { p.text(strconv.Itoa(int(b[i]))) })
 	p.text(">>")
 }
 
 func isElixirPrintable(r rune) bool { return r >= '\a' && r <= '\r' || r == 0x1b || unicode.IsPrint(r) }
 
 // charlist returns the text of a list that IEx prints as one.
-func charlist(l List) (string, bool) {
-	var s []rune
+func charlist(l List) ([]byte, bool) {
+	var s []byte
 	for _, v := range l {
 		c, ok := v.(int64)
-		if !ok || c > '~' || !isElixirPrintable(rune(c)) {
-			return "", false
+		if !ok || c < 0 || c > '~' || !isElixirPrintable(rune(c)) {
+			return nil, false
 		}
-		s = append(s, rune(c))
+		s = append(s, byte(c))
 	}
-	return string(s), len(s) > 0
+	return s, len(s) > 0
 }
 
 // elixirEscapes are the characters after a backslash, each followed by its meaning.
