@@ -112,6 +112,24 @@ IO.gets("")`, writeClient(t, c, "log@log@127.0.0.1", "Log")))
 	})
 }
 
+// A reader must not take a stream for complete that has ended with the process that has opened it.
+func TestStreamLosesOwner(t *testing.T) {
+	eachRelease(t, func(t *testing.T, c *cluster) {
+		n, b := c.goNode("log"), c.beam("b")
+		follow := func(ctx context.Context) iter.Seq[int] {
+			return func(func(int) bool) { <-ctx.Done() }
+		}
+		require.NoError(t, node.ServeMethods(n, "log", node.Methods{"follow": follow}))
+		eval(t, b, "{error,normal}", `Reader = self(),
+			Owner = spawn(fun() -> Reader ! gen_server:call({log, 'log@127.0.0.1'}, follow), receive stop -> ok end end),
+			Stream = receive {ok, Pid} -> Pid end,
+			Next = gen_server:send_request(Stream, next),
+			{error, {badarg, _}} = gen_server:call(Stream, other), %% then the reader waits
+			Owner ! stop,
+			case gen_server:wait_response(Next, infinity) of {error, {Why, _}} -> {error, Why}; Reply -> Reply end`)
+	})
+}
+
 // TestMethods shows what the fields of node.Method do for callers in Elixir.
 func TestMethods(t *testing.T) {
 	withElixir(t, func(t *testing.T, c *cluster) {

@@ -37,7 +37,7 @@ type stream struct {
 	adding  bool               // an item is being encoded, without mu
 	readers []*process.Inbound // that wait for items
 	counted int                // bytes of items that streams.bytes includes
-	ended   bool               // the process has ended
+	ended   bool               // the process has ended, or is about to: it answers no more calls
 	last    *ending            // the answer after the last item; nil while more items are wanted
 }
 
@@ -235,6 +235,7 @@ func (s *stream) serve() {
 	s.counted = s.batch.size()
 	s.room.Signal()
 	if isOver {
+		s.ended = true
 		s.end(gen.TerminateReasonNormal)
 	}
 }
@@ -272,6 +273,11 @@ func (s *stream) Call(in *process.Inbound) {
 		return
 	}
 	s.mu.Lock()
+	if s.ended {
+		s.mu.Unlock()
+		in.Drop(nil)
+		return
+	}
 	if s.counted >= s.ahead {
 		s.ahead = min(2*s.ahead, maxAhead)
 	}
@@ -305,15 +311,16 @@ func (s *stream) Inspect(in *process.Inbound) {
 // Lasts implements process.Lasting: a stream goes on while the node drains.
 func (s *stream) Lasts() {}
 
-// Ended implements ergo.Hosted. The context of the function ends, too.
+// Ended implements ergo.Hosted. The context of the function ends, too. Readers that wait exit: eof would tell them that
+// they have all items.
 func (s *stream) Ended(error) {
-	s.interrupt(nil)
 	s.mu.Lock()
 	s.ended = true
 	waiting := s.readers
 	s.readers = nil
 	s.serve()
 	s.mu.Unlock()
+	s.interrupt(nil)
 	for _, in := range waiting {
 		in.Drop(nil)
 	}

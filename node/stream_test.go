@@ -188,6 +188,17 @@ func TestStreamEnds(t *testing.T) {
 	}, time.Minute, time.Millisecond, "%+v", n.Stats().Services)
 }
 
+// A call that follows the last answer gets none, even if it arrives before the process has ended.
+func TestStreamAfterEnd(t *testing.T) {
+	_, elixir, _ := servePrices(t)
+	for range 1000 {
+		var pid gen.PID
+		elixir.Call("prices", `:none`).Store(etf.OK(&pid))
+		elixir.Call(pid, `:next`).Returns(`:eof`)
+		elixir.Call(pid, `:next`).Exits(`_`)
+	}
+}
+
 // A reader that gives up takes no items with it.
 func TestStreamTimeout(t *testing.T) {
 	n, elixir := nodetest.Pair(t)
@@ -207,7 +218,6 @@ func TestStreamTimeout(t *testing.T) {
 	elixir.Call(pid, `:next`).Returns(`{:ok, [1]}`)
 	close(items)
 	elixir.Call(pid, `:next`).Returns(`:eof`)
-	elixir.Call(pid, `:next`).Exits(`:noproc`)
 }
 
 // Open streams leave the workers to others, and the functions don't run far ahead of their readers.
