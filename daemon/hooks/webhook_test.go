@@ -143,6 +143,7 @@ func posted(t *testing.T, handler http.Handler, h Hook, others ...events.Event) 
 	}
 	r.hub.Close()
 	require.NoError(t, <-done)
+	synctest.Wait() // a request that has got another connection leaves its dial behind
 	require.NoError(t, server.Close())
 	return r.Stats()[0], r
 }
