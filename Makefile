@@ -8,8 +8,6 @@ FOLDERS = $(or $(shell git -c safe.directory='*' ls-files '*.go' | cut -d/ -f1 |
 ALL = $(FOLDERS:%=./%/...)
 OTP := integration/otp.sh
 
-# `make test` leaves vet to `make lint`. The first time, vet checks all modules that the tests import.
-
 # Only `make build` needs the commit. For other targets, git would fail if another user owns the repository. With go.work,
 # Go accepts no -mod.
 export GOFLAGS := -buildvcs=false $(filter-out -mod=%,$(GOFLAGS))
@@ -29,15 +27,8 @@ demo: ## Run a Go node with three Erlang nodes that join, crash and return, and 
 	@if release=$$($(OTP) --any); then $(GO) run ./integration/demo -release $$release; \
 	else echo "Erlang is missing. This demo has only Go nodes:"; $(GO) run ./cmd/gonode run --demo $$([ -t 0 ] || echo --demo-for 5s); fi
 
-test: ## Run the unit tests, and the integration tests with one Erlang release; about six minutes the first time
-	@failed=; $(GOTEST) -vet=off -parallel 8 $(ALL) || failed=1; \
-	release=$$($(OTP) --any); case $$? in \
-	0) echo "With Erlang/OTP $$release:"; dir=$$($(OTP) --dir); \
-		GONODE_TEST="otp$$release$$([ -x "$$dir/elixir/iex" ] && [ -x "$$dir/otp27/erl" ] && echo ' values')" $(GOTEST) -vet=off -count=1 -parallel 8 \
-			./integration ./integration/beam ./integration/demo || failed=1 ;; \
-	3) echo "Without Erlang, only the unit tests have run." ;; \
-	*) echo "Without Erlang, only the unit tests have run."; [ -z "$$CI" ] || failed=1 ;; esac; \
-	[ -z "$$failed" ] || { echo "Tests have failed. Look for FAIL above."; exit 1; }
+test: ## Run the unit tests, and the quick tests with real nodes of one Erlang release
+	@GO="$(GO)" GOTEST="$(GOTEST)" integration/test.sh $(ALL:./integration/...=) ./integration
 
 test-all: ## Run all tests, with the race detector, four Erlang releases, Kubernetes and Docker; up to an hour the first time
 	@GO="$(GO)" GOTEST="$(GOTEST)" integration/test-all.sh

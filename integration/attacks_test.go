@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gonode/integration/needs"
 )
 
 // TestAttacks shows that nothing which another node or a stranger does keeps Erlang nodes from joining a Go node, and
@@ -67,6 +69,7 @@ func TestAttacks(t *testing.T) {
 // TestUnwritableOutput shows that Erlang nodes connect to `gonode run`, and that it ends in order, while it can write
 // neither events nor its log.
 func TestUnwritableOutput(t *testing.T) {
+	needs.Long(t)
 	oneRelease(t, func(t *testing.T, c *cluster) {
 		run := c.shell("exec gonode run --name go@127.0.0.1 1</dev/null 2</dev/null")
 		for _, name := range []string{"a", "b"} { // the first event that can't be written must not end the node

@@ -45,6 +45,7 @@ func (c *cluster) elixir(script string) {
 
 // TestStuckProcess finds a process that does nothing while a few messages wait, and the one that causes it.
 func TestStuckProcess(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		shop := c.beam("shop")
 		eval(t, shop, "true", `
@@ -114,6 +115,7 @@ func TestWhyItWaits(t *testing.T) {
 // TestCrashLoop names a process that crashes as often as a supervisor allows by default in Elixir, with its reason but
 // without the values in it. A process that only claims to be a supervisor isn't asked.
 func TestCrashLoop(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		shop := c.beam("shop")
 		eval(t, shop, "ok", `gonode_crashes:run(#{strategy => one_for_all, intensity => 3, period => 5}, [
@@ -131,6 +133,7 @@ func TestCrashLoop(t *testing.T) {
 
 // TestCrashLoopsOfOtherKinds has a process that fails to start, and one whose supervisor gives up again and again.
 func TestCrashLoopsOfOtherKinds(t *testing.T) {
+	needs.Long(t)
 	oneRelease(t, func(t *testing.T, c *cluster) {
 		eval(t, c.beam("start"), "ok", `gonode_crashes:run(#{intensity => 1000, period => 5},
 			[#{id => repo, start => {gonode_crashes, fails_again, [50]}}])`)
@@ -200,6 +203,7 @@ func TestGrowth(t *testing.T) {
 // TestSlowDisk names a process whose write takes seconds, but not one that writes all the time. A pipe that nobody
 // reads stands in for the disk, because slowing down a real one would hold up the whole machine.
 func TestSlowDisk(t *testing.T) {
+	needs.Long(t)
 	oneRelease(t, func(t *testing.T, c *cluster) {
 		shop := c.beam("shop")
 		const writes = `register(%s, spawn(fun() ->
@@ -220,6 +224,7 @@ func TestSlowDisk(t *testing.T) {
 // TestInside shows what gonode run tells about the nodes of its cluster: who holds their memory and does their work,
 // and their figures as lines and metrics. The name of a node that has gone leaves the metrics.
 func TestInside(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		shop, prices := c.beam("shop"), c.goNode("prices", quietly)
 		require.NoError(t, observe.Serve(prices, observe.Options{}))
@@ -269,6 +274,7 @@ func TestInside(t *testing.T) {
 // TestRemedies types the commands for nodes that aren't connected, and for applications that don't run. Package compose
 // has those for servers.
 func TestRemedies(t *testing.T) {
+	needs.Long(t)
 	oneRelease(t, func(t *testing.T, c *cluster) {
 		tolerant := func(o *beam.Options) { o.Args = []string{"-kernel", "prevent_overlapping_partitions", "false"} }
 		web1, web2, web3 := c.beam("web1", tolerant), c.beam("web2", tolerant), c.beam("web3", tolerant)

@@ -30,7 +30,7 @@ end
 // doesn't change them.
 func TestGeneratedModules(t *testing.T) {
 	withElixir(t, func(t *testing.T, c *cluster) {
-		c.shell("exec stock --name stock@127.0.0.1")
+		c.example("exec stock --name stock@127.0.0.1")
 		b := c.beam("b")
 		evalWithin(t, b, "{ok,0}", "catch gen_server:call({stock, 'stock@127.0.0.1'}, {add, tea, 0})")
 		client := c.gonode("client stock@stock@127.0.0.1 --module Shop.Stock")

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"gonode/integration/needs"
 )
 
 // TestCall shows that `gonode call` and `gonode eval` print the value of a function or an expression, and how either
@@ -84,6 +86,7 @@ func TestCallCutShort(t *testing.T) {
 // TestNamesOfCommands shows that commands don't leave a new name each time on an Erlang node, because the node gives
 // the same name to one after the other.
 func TestNamesOfCommands(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		a := c.beam("a")
 		c.gonode("ping a@127.0.0.1").exits(0)

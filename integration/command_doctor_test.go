@@ -75,6 +75,7 @@ func TestDoctorWell(t *testing.T) {
 
 // TestDoctorPath shows that `gonode doctor` finds out why a node can't be reached.
 func TestDoctorPath(t *testing.T) {
+	needs.Long(t)
 	oneRelease(t, func(t *testing.T, c *cluster) {
 		a := c.beam("a")
 		register := func(name string, port int) {
@@ -132,6 +133,7 @@ func TestDoctorPath(t *testing.T) {
 
 // TestDoctorCluster shows that `gonode doctor` finds out why nodes that can be reached don't form a cluster.
 func TestDoctorCluster(t *testing.T) {
+	needs.Long(t)
 	oneRelease(t, func(t *testing.T, c *cluster) {
 		a, b := c.beam("a"), c.beam("b")
 		c.beam("loner", func(o *beam.Options) { o.Args = []string{"-connect_all", "false"} })
@@ -169,6 +171,7 @@ func TestDoctorCluster(t *testing.T) {
 // TestDoctorReleases shows that `gonode doctor` knows whether the oldest and the newest release can be connected: OTP
 // 26 and later refuse OTP 23.
 func TestDoctorReleases(t *testing.T) {
+	needs.Long(t)
 	releases := needs.Erlang(t)
 	oldest, err := strconv.Atoi(releases[0])
 	require.NoError(t, err)

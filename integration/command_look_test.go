@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/integration/beam"
+	"gonode/integration/needs"
 )
 
 func hidden(o *beam.Options) { o.Hidden = true }
@@ -68,6 +69,7 @@ func TestWatch(t *testing.T) {
 // TestAskRunningNode shows the commands that ask a running `gonode run` with --http, and that watch goes on when that
 // node is killed and started again.
 func TestAskRunningNode(t *testing.T) {
+	needs.Long(t)
 	oneRelease(t, func(t *testing.T, c *cluster) {
 		at := " --http unix:" + filepath.Join(c.sockets, "http")
 		start := "run -o json --name go@127.0.0.1 --ping-interval 50ms --strategy epmd --hosts a@127.0.0.1,h@127.0.0.1" + at

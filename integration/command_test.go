@@ -22,21 +22,26 @@ func commandDir() string {
 	return filepath.Join(os.TempDir(), fmt.Sprintf("gonode-test-%d", os.Getpid()))
 }
 
-// buildPrograms builds gonode and the examples, once for all tests.
-var buildPrograms = sync.OnceValue(func() error {
-	if err := os.MkdirAll(commandDir(), 0o700); err != nil {
-		return err
-	}
-	args := []string{"build", "-buildvcs=false", "-ldflags=-s -w", "-o", commandDir()}
-	args = append(args, "gonode/cmd/gonode", "gonode/integration/images")
-	for _, example := range []string{"client", "pubsub", "stock", "subscribe", "team", "thumbnails", "worker"} {
-		args = append(args, "gonode/examples/"+example)
-	}
-	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("%w: %s", err, out)
-	}
-	return nil
-})
+// buildCommand builds gonode, and buildExamples the other programs that tests run, once for all tests.
+var (
+	buildCommand  = builder("gonode/cmd/gonode")
+	buildExamples = builder("gonode/integration/images",
+		"gonode/examples/client", "gonode/examples/pubsub", "gonode/examples/stock", "gonode/examples/subscribe",
+		"gonode/examples/team", "gonode/examples/thumbnails", "gonode/examples/worker")
+)
+
+func builder(packages ...string) func() error {
+	return sync.OnceValue(func() error {
+		if err := os.MkdirAll(commandDir(), 0o700); err != nil {
+			return err
+		}
+		args := append([]string{"build", "-buildvcs=false", "-ldflags=-s -w", "-o", commandDir()}, packages...)
+		if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
+			return fmt.Errorf("%w: %s", err, out)
+		}
+		return nil
+	})
+}
 
 // program is a running shell command.
 type program struct {
@@ -48,11 +53,18 @@ type program struct {
 	done           chan struct{} // closed when the program has ended
 }
 
-// shell starts a shell command that finds gonode, the examples, Erlang and Elixir in its PATH, and the cluster's cookie
-// and epmd in its environment. Whatever still runs at the end of the test is killed.
+// example is like shell for a command that runs one of the examples.
+func (c *cluster) example(line string, change ...func(*exec.Cmd)) *program {
+	c.t.Helper()
+	require.NoError(c.t, buildExamples())
+	return c.shell(line, change...)
+}
+
+// shell starts a shell command that finds gonode, Erlang and Elixir in its PATH, and the cluster's cookie and epmd in
+// its environment. Whatever still runs at the end of the test is killed.
 func (c *cluster) shell(line string, change ...func(*exec.Cmd)) *program {
 	c.t.Helper()
-	require.NoError(c.t, buildPrograms())
+	require.NoError(c.t, buildCommand())
 	lab, err := beam.Open()
 	require.NoError(c.t, err)
 	erlang, err := lab.Programs(c.release)

@@ -250,6 +250,7 @@ func TestEndAfterWatch(t *testing.T) {
 // TestTicksAmongMessages shows that messages arrive once even if ticks are sent all the time, between short bursts of
 // messages and their answers. It runs alone, since so many ticks would also change how other connections end.
 func TestTicksAmongMessages(t *testing.T) {
+	needs.Long(t)
 	releases := needs.Erlang(t)
 	ticks := uint64(3000)
 	if needs.Asked("all") {

@@ -43,7 +43,7 @@ var notRun = map[string]string{
 	"make ":                            "make demo is integration/demo, and the others are tests",
 	"go mod edit ":                     "TestReadme runs it",
 	"go run ./examples/geo":            "TestReadme builds and runs it",
-	"go install ":                      "buildPrograms compiles the same command, without linking it twice",
+	"go install ":                      "buildCommand compiles the same command, without linking it twice",
 	"go run ./integration/bench":       "takes minutes; integration/bench has a test of its own",
 	"perf record ":                     "needs root and perf",
 	"GONODE_TEST=":                     "a test that takes minutes",

@@ -46,7 +46,7 @@ func TestElixirClient(t *testing.T) {
 		iex := c.iex("client/stock.ex")
 		iex.enter("Process.flag(:trap_exit, true)")
 		iex.says("Stock.start_link([])", "{:ok, #PID<")
-		client := c.shell("exec client Elixir.Stock nut screw ''")
+		client := c.example("exec client Elixir.Stock nut screw ''")
 		client.exits(0)
 		require.Regexp(t, `^nut: 17 \[metal small\]
 screw: refused with not_found
@@ -73,7 +73,7 @@ func TestElixirExpressions(t *testing.T) {
 func TestElixirSubscriber(t *testing.T) {
 	withElixir(t, func(t *testing.T, c *cluster) {
 		iex := c.iex("subscribe/subscriber.ex")
-		subscribe := c.shell(
+		subscribe := c.example(
 			"exec subscribe --name subscribe@127.0.0.1 --strategy epmd --hosts shop@127.0.0.1,other@127.0.0.1",
 		)
 		subscribe.prints("up +shop@127.0.0.1")
@@ -92,7 +92,7 @@ func TestElixirSubscriber(t *testing.T) {
 func TestElixirWorker(t *testing.T) {
 	withElixir(t, func(t *testing.T, c *cluster) {
 		iex := c.iex("worker/worker.ex")
-		c.shell("exec worker --name worker@127.0.0.1")
+		c.example("exec worker --name worker@127.0.0.1")
 		iex.connects("worker@127.0.0.1")
 		iex.enter(`Supervisor.start_link([{Worker, [:"worker@127.0.0.1", self(), 2]}], strategy: :one_for_one)`)
 		iex.says("for _ <- 1..5, do: (receive do {:round, n} -> n end)", "[1, 2, 1, 2, 1]")
@@ -104,8 +104,8 @@ func TestElixirThumbnails(t *testing.T) {
 	withElixir(t, func(t *testing.T, c *cluster) {
 		file := filepath.Join(t.TempDir(), "photo.png")
 		require.NoError(t, os.WriteFile(file, picture(t), 0o600))
-		service := c.shell("exec thumbnails --name thumbnails@127.0.0.1")
-		c.shell("exec thumbnails --name other@127.0.0.1")
+		service := c.example("exec thumbnails --name thumbnails@127.0.0.1")
+		c.example("exec thumbnails --name other@127.0.0.1")
 		iex := c.iex("thumbnails/thumbnails.ex") // takes longer than the services
 		iex.connects("thumbnails@127.0.0.1")
 		iex.connects("other@127.0.0.1")

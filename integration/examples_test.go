@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/integration/beam"
+	"gonode/integration/needs"
 )
 
 // loadExample compiles the Erlang module of an example and loads it into an Erlang node.
@@ -27,11 +28,12 @@ func loadExample(t *testing.T, b *beam.Node, path string) {
 
 // TestExampleClient shows that examples/client calls an Erlang gen_server and tells apart how a call fails.
 func TestExampleClient(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		shop := c.beam("shop")
 		loadExample(t, shop, "client/stock.erl")
 		eval(t, shop, "ok", "element(1, stock:start())")
-		client := c.shell("exec client stock nut screw '' nut")
+		client := c.example("exec client stock nut screw '' nut")
 		client.exits(0)
 		require.Regexp(t, `^nut: 17 \[metal small\]
 screw: refused with not_found
@@ -45,9 +47,10 @@ $`, client.stdout.String())
 // TestExampleSubscribe shows that examples/subscribe prints which nodes join and leave, and that an Erlang process
 // subscribes to its events.
 func TestExampleSubscribe(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		shop := c.beam("shop")
-		subscribe := c.shell(
+		subscribe := c.example(
 			"exec subscribe --name subscribe@127.0.0.1 --strategy epmd --hosts shop@127.0.0.1,other@127.0.0.1",
 		)
 		subscribe.prints("up +shop@127.0.0.1")
@@ -68,10 +71,11 @@ func TestExampleSubscribe(t *testing.T) {
 
 // TestExampleWorker shows that an Erlang supervisor starts, restarts and terminates the Go function of examples/worker.
 func TestExampleWorker(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		shop := c.beam("shop")
 		loadExample(t, shop, "worker/worker.erl")
-		worker := c.shell("exec worker --name worker@127.0.0.1")
+		worker := c.example("exec worker --name worker@127.0.0.1")
 		evalWithin(t, shop, "pong", "net_adm:ping('worker@127.0.0.1')")
 		const start = "{ok, S} = worker:start_link('worker@127.0.0.1', self(), %d), "
 		eval(
@@ -91,9 +95,10 @@ func TestExampleWorker(t *testing.T) {
 // TestExampleStock shows that a service with one worker needs no locks, and that a call of a process sees its earlier
 // casts.
 func TestExampleStock(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		shop := c.beam("shop")
-		c.shell("exec stock --name stock@127.0.0.1")
+		c.example("exec stock --name stock@127.0.0.1")
 		evalWithin(t, shop, "pong", "net_adm:ping('stock@127.0.0.1')")
 		// the node is up before its service
 		evalWithin(t, shop, "{ok,0}", "catch gen_server:call({stock, 'stock@127.0.0.1'}, {add, tea, 0})")
@@ -119,11 +124,12 @@ func TestExampleStock(t *testing.T) {
 
 // TestExampleThumbnails shows the calls of thumbnails.erl, which turn to another node when one has left.
 func TestExampleThumbnails(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		shop := c.beam("shop")
 		loadExample(t, shop, "thumbnails/thumbnails.erl")
-		service := c.shell("exec thumbnails --name thumbnails@127.0.0.1")
-		other := c.shell("exec thumbnails --name other@127.0.0.1")
+		service := c.example("exec thumbnails --name thumbnails@127.0.0.1")
+		other := c.example("exec thumbnails --name other@127.0.0.1")
 		evalWithin(t, shop, "[pong,pong]", "[net_adm:ping(Node) || Node <- ['thumbnails@127.0.0.1', 'other@127.0.0.1']]")
 		photo := fmt.Sprintf("Photo = base64:decode(%q), ", base64.StdEncoding.EncodeToString(picture(t)))
 		for _, name := range []string{"thumbnails", "other"} {
@@ -152,10 +158,11 @@ func picture(t *testing.T) []byte {
 
 // TestExampleTeam shows that examples/team shares a process group with Erlang processes.
 func TestExampleTeam(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		a := c.beam("a")
 		startPG(t, a)
-		team := c.shell("exec team")
+		team := c.example("exec team")
 		team.prints("members: 1")
 		eval(t, a, "pong", "net_adm:ping('team@127.0.0.1')")
 		eval(t, a, "ok", "pg:join(team, gonode_test:recorder(member))")
@@ -171,10 +178,11 @@ func TestExampleTeam(t *testing.T) {
 
 // TestExamplePubSub shows that examples/pubsub answers what an Erlang node broadcasts.
 func TestExamplePubSub(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		shop := c.beam("shop")
 		startPubSub(t, shop, "2.2", 1)
-		example := c.shell("exec pubsub --name pubsub@127.0.0.1")
+		example := c.example("exec pubsub --name pubsub@127.0.0.1")
 		evalWithin(t, shop, "pong", "net_adm:ping('pubsub@127.0.0.1')")
 		eventually(t, "it answers", func() bool {
 			eval(t, shop, "ok", `gonode_phoenix:broadcast(%s, <<"room:42">>, #{text => <<"hello">>})`, pubsub)

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/integration/beam"
+	"gonode/integration/needs"
 	"gonode/internal/freeport"
 	"gonode/node"
 	"gonode/strategy"
@@ -40,6 +41,7 @@ func TestFormReach(t *testing.T) {
 // TestFormWithoutEPMD shows that nodes become a cluster if they find each other with a module of their own, which may
 // lack functions.
 func TestFormWithoutEPMD(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		for _, module := range []string{"gonode_address", "gonode_port"} {
 			t.Run(module, func(t *testing.T) {

@@ -77,7 +77,7 @@ func newFormHosts(t *testing.T, on network, n, count int, prepare func(h *formHo
 		h.former = c.shell(fmt.Sprintf("exec ip netns exec %s gonode run --name g@%s %s --form -o json",
 			h.name(n+1), h.address(n+1), find))
 	}
-	require.NoError(t, buildPrograms()) // before the time runs
+	require.NoError(t, buildCommand()) // before the time runs
 	if *formBy == "" {
 		form()
 	}

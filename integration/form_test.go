@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/integration/beam"
+	"gonode/integration/needs"
 	"gonode/internal/certtest"
 	"gonode/node"
 	"gonode/strategy"
@@ -130,6 +131,7 @@ func TestForm(t *testing.T) {
 
 // TestFormTLS shows that this works over TLS, too, and that the probes leave no connection behind.
 func TestFormTLS(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		ca := certtest.New(t)
 		cert := ca.Issue("node.pem", []string{"127.0.0.1"}, certtest.IP("127.0.0.1"))

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/integration/beam"
+	"gonode/integration/needs"
 	"gonode/node"
 )
 
@@ -70,6 +71,7 @@ var traps = []trap{
 
 // TestFormTraps shows that a Go node connects those that can be connected, and that no connection is ever lost.
 func TestFormTraps(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		for _, trap := range traps {
 			t.Run(strings.ReplaceAll(trap.what, " ", "_"), func(t *testing.T) {
@@ -144,6 +146,7 @@ func groups(t *testing.T, nodes []*beam.Node) string {
 // TestFormExclude shows that a node on the list of exclusions is left alone, and that the list can change while the Go
 // node runs.
 func TestFormExclude(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		nodes := []*beam.Node{c.beam("a"), c.beam("b"), c.beam("c")}
 		var cfg node.Config
@@ -174,6 +177,7 @@ func TestFormExclude(t *testing.T) {
 // TestFormBesideServices shows that Go nodes which others see don't get in the way, and that several Go nodes can form
 // a cluster.
 func TestFormBesideServices(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		var nodes []*beam.Node
 		for _, name := range []string{"a", "b", "c", "d", "e"} {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gonode/integration/needs"
 	"gonode/internal/evaluate"
 )
 
@@ -15,6 +16,7 @@ import (
 // hidden nodes come and go, as health checks do, and at once if the Go node is gone. Otherwise, the Erlang node would
 // run more and more of these programs.
 func TestFormWatchEnds(t *testing.T) {
+	needs.Long(t)
 	watch, err := os.ReadFile("../node/internal/former/watch.erl")
 	require.NoError(t, err)
 	program := slices.Concat(evaluate.KernelProgram, watch)

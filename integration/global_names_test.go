@@ -8,6 +8,7 @@ import (
 
 	"gonode/global"
 	"gonode/integration/beam"
+	"gonode/integration/needs"
 	"gonode/node"
 )
 
@@ -16,7 +17,10 @@ import (
 func TestGlobalNames(t *testing.T) {
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		t.Run("visible", func(t *testing.T) { testGlobalNames(t, newCluster(t, c.release), false) })
-		t.Run("hidden", func(t *testing.T) { testGlobalNames(t, newCluster(t, c.release), true) })
+		t.Run("hidden", func(t *testing.T) {
+			needs.Long(t)
+			testGlobalNames(t, newCluster(t, c.release), true)
+		})
 	})
 }
 

@@ -12,14 +12,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/integration/beam"
+	"gonode/integration/needs"
 	"gonode/internal/freeport"
 )
 
 // TestNodeGone restarts all nodes in order, as a deployment does, and then kills one. gonode run and gonode open only
 // mind the latter, until somebody dismisses the node.
 func TestNodeGone(t *testing.T) {
+	needs.Long(t)
 	oneRelease(t, func(t *testing.T, c *cluster) {
-		require.NoError(t, buildPrograms())
+		require.NoError(t, buildCommand())
 		nodes := c.mesh(3)
 		port := freeport.Get()
 		c.gonode(fmt.Sprintf("run --name map@127.0.0.1 --hidden --set mesh_interval=1s --strategy epmd --hosts web2@127.0.0.1 --http %d", port))

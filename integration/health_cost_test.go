@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/integration/beam"
+	"gonode/integration/needs"
 )
 
 var (
@@ -25,8 +26,9 @@ var (
 
 // TestOpenCost measures what gonode open costs the nodes that it shows.
 func TestOpenCost(t *testing.T) {
+	needs.Long(t)
 	oneRelease(t, func(t *testing.T, c *cluster) {
-		require.NoError(t, buildPrograms())
+		require.NoError(t, buildCommand())
 		nodes := c.mesh(*openNodes)
 		for _, n := range nodes {
 			n.Eval(t, fmt.Sprintf("[spawn(timer, sleep, [infinity]) || _ <- lists:seq(1, %d)], ok", *openProcesses))

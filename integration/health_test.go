@@ -83,8 +83,9 @@ var sicknesses = []sickness{
 
 // TestSickNodes makes nodes sick in all ways that gonode knows. gonode open and gonode doctor name each problem.
 func TestSickNodes(t *testing.T) {
+	needs.Long(t)
 	oneRelease(t, func(t *testing.T, c *cluster) {
-		require.NoError(t, buildPrograms()) // not while the nodes get worse
+		require.NoError(t, buildCommand()) // not while the nodes get worse
 		says := c.sickNodes()
 		opened := c.gonode(fmt.Sprintf("open web1@127.0.0.1 --http %d", freeport.Get()))
 		c.names("gonode open", says, func() (text string) {
@@ -105,8 +106,9 @@ func TestSickNodes(t *testing.T) {
 // TestSickServices shows that two services of a Go node, one that hangs and one that is too slow, are named at the same
 // time by the page of the node, gonode doctor and the metric for an alert, with what to do.
 func TestSickServices(t *testing.T) {
+	needs.Long(t)
 	oneRelease(t, func(t *testing.T, c *cluster) {
-		require.NoError(t, buildPrograms()) // not while the services get worse
+		require.NoError(t, buildCommand()) // not while the services get worse
 		web1, shop := c.beam("web1"), c.goNode("shop", quietly)
 		require.NoError(t, observe.Serve(shop, observe.Options{}))
 		port := freeport.Get()
@@ -152,7 +154,7 @@ func TestSickServices(t *testing.T) {
 // have to look again.
 func (c *cluster) names(command string, sentences []string, look func() string) {
 	c.t.Helper()
-	require.NoError(c.t, buildPrograms())
+	require.NoError(c.t, buildCommand())
 	left := slices.Clone(sentences)
 	begin := time.Now()
 	for len(left) > 0 {
@@ -193,6 +195,7 @@ func membersOf(opened *program) admin.Members {
 // TestForwardedPort shows that one forwarded port is enough to see a whole cluster, without epmd and with the cookie of
 // a release. The nodes call themselves by an address that isn't the one of the port.
 func TestForwardedPort(t *testing.T) {
+	needs.Long(t)
 	oneRelease(t, func(t *testing.T, c *cluster) {
 		web1 := c.beam("web1")
 		c.beam("web2")

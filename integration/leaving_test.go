@@ -11,6 +11,7 @@ import (
 
 	"gonode/etf"
 	"gonode/integration/beam"
+	"gonode/integration/needs"
 	"gonode/node"
 	"gonode/strategy"
 	strategyepmd "gonode/strategy/epmd"
@@ -60,6 +61,7 @@ func TestKilledNode(t *testing.T) {
 // TestHangingNode shows that a node that hangs counts as gone after the tick time, while nodes that just have nothing
 // to say stay connected.
 func TestHangingNode(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		const tickTime = 4 * time.Second
 		ticks := func(o *beam.Options) { o.Args = append(o.Args, "-kernel", "net_ticktime", "4") }

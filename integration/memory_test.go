@@ -23,7 +23,7 @@ func TestSmallContainer(t *testing.T) {
 	needs.Memory(t)
 	oneReleaseAlone(t, func(t *testing.T, c *cluster) {
 		const limit = 128 << 20
-		program := c.shell(limitMemory(t, limit) + "exec images --name images@127.0.0.1")
+		program := c.example(limitMemory(t, limit) + "exec images --name images@127.0.0.1")
 		c.gonode("wait images@127.0.0.1 --timeout 1m").exits(0)
 		results := c.beam("shop").Eval(t, fmt.Sprintf(`
 			End = erlang:monotonic_time(millisecond) + %d,

@@ -19,6 +19,7 @@ import (
 
 	"gonode/daemon/admin"
 	"gonode/integration/beam"
+	"gonode/integration/needs"
 )
 
 // operator asks a running gonode over HTTP.
@@ -129,6 +130,7 @@ func (s *eventStream) next() string {
 // TestEventsOverHTTP shows how an operator sees the loss and the return of a node: /events begins with the nodes that
 // are connected, and gives a reader who comes back what it has missed.
 func TestEventsOverHTTP(t *testing.T) {
+	needs.Long(t)
 	oneRelease(t, func(t *testing.T, c *cluster) {
 		o := c.runWithHTTP()
 		a := c.beam("a")

@@ -14,6 +14,7 @@ import (
 
 	"gonode/dist"
 	"gonode/integration/beam"
+	"gonode/integration/needs"
 	"gonode/node"
 )
 
@@ -64,6 +65,7 @@ func requireResponsive(t *testing.T, g *node.Node, b *beam.Node) {
 // TestStoppedPeer shows that processes which send to an Erlang node that doesn't read have to wait, so that memory
 // doesn't fill up. Other nodes are served meanwhile, and nothing is lost when the Erlang node continues.
 func TestStoppedPeer(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		stopped := c.beam("stopped")
 		b := c.beam("b")
@@ -110,6 +112,7 @@ func TestStoppedPeer(t *testing.T) {
 // TestLostPeer shows that processes which wait to send to an Erlang node get an error if it stays silent for
 // Config.TickTime.
 func TestLostPeer(t *testing.T) {
+	needs.Long(t)
 	oneRelease(t, func(t *testing.T, c *cluster) {
 		stopped := c.beam("stopped", func(o *beam.Options) { o.Args = append(o.Args, "-kernel", "net_ticktime", "4") })
 		g := c.goNode("go", quietly, func(cfg *node.Config) { cfg.TickTime = 4 * time.Second })
@@ -128,6 +131,7 @@ func TestLostPeer(t *testing.T) {
 // before that, but a process that ends can't wait: here 128 monitors report its reason, of 1 MiB, to a node that
 // doesn't read.
 func TestEndlessBacklog(t *testing.T) {
+	needs.Long(t)
 	oneRelease(t, func(t *testing.T, c *cluster) {
 		stopped := c.beam("stopped")
 		b := c.beam("b")
@@ -154,6 +158,7 @@ func TestEndlessBacklog(t *testing.T) {
 // TestMuchQueued shows that a connection stays if more than 64 MiB wait for a node that reads: a message that has
 // waited for the connection, which other signals follow, and results.
 func TestMuchQueued(t *testing.T) {
+	needs.Long(t)
 	oneReleaseAlone(t, func(t *testing.T, c *cluster) {
 		b, g := c.beam("b"), c.goNode("go")
 		require.NoError(t, g.Export("image", "load", func() []byte { return make([]byte, 10_000_000) }))

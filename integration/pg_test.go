@@ -59,7 +59,10 @@ func awaitMembers(t *testing.T, scope *pg.Scope, group any, want int) []gen.PID 
 func TestProcessGroups(t *testing.T) {
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		t.Run("visible", func(t *testing.T) { testProcessGroups(t, newCluster(t, c.release), false) })
-		t.Run("hidden", func(t *testing.T) { testProcessGroups(t, newCluster(t, c.release), true) })
+		t.Run("hidden", func(t *testing.T) {
+			needs.Long(t)
+			testProcessGroups(t, newCluster(t, c.release), true)
+		})
 	})
 }
 
@@ -223,6 +226,7 @@ func TestManyMembers(t *testing.T) {
 
 // TestManyScopes shows that twenty Go nodes and an Erlang node that all connect at the same time share their groups.
 func TestManyScopes(t *testing.T) {
+	needs.Long(t)
 	oneRelease(t, func(t *testing.T, c *cluster) {
 		const count = 20
 		b := c.beam("b")

@@ -65,12 +65,15 @@ func requireStream(t *testing.T, sub *phoenix.Subscription, senders, count int) 
 // order, for all versions and pool sizes, and also if the Go node is hidden.
 func TestPubSub(t *testing.T) {
 	eachRelease(t, func(t *testing.T, c *cluster) {
-		for _, test := range []struct {
+		for i, test := range []struct {
 			version  string
 			poolSize int
 			hidden   bool
-		}{{"2.0", 1, false}, {"2.1.0", 2, false}, {"2.2", 1, true}, {"2.2", 5, false}} {
+		}{{"2.2", 5, false}, {"2.2", 1, true}, {"2.1.0", 2, false}, {"2.0", 1, false}} {
 			t.Run(fmt.Sprintf("%s pool %d hidden %v", test.version, test.poolSize, test.hidden), func(t *testing.T) {
+				if i > 0 {
+					needs.Long(t)
+				}
 				c := newCluster(t, c.release)
 				hidden := func(cfg *node.Config) { cfg.Hidden = test.hidden }
 				testPubSub(t, c, c.goNode("go", quietly, hidden), test.version, test.poolSize)

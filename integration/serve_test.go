@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/etf"
+	"gonode/integration/needs"
 	"gonode/node"
 )
 
@@ -95,6 +96,7 @@ func TestServe(t *testing.T) {
 // TestRequests shows which requests a service refuses, without an effect on others, and that chardata may be as deep as
 // Erlang programs make it.
 func TestRequests(t *testing.T) {
+	needs.Long(t)
 	oneRelease(t, func(t *testing.T, c *cluster) {
 		b, g := c.beam("b"), c.goNode("go")
 		require.NoError(t, node.Serve(g, "text", func(_ context.Context, text string) (int, error) { return len(text), nil }))
@@ -214,6 +216,7 @@ func TestDrain(t *testing.T) {
 // It may run again if that node goes on: gen_server:call monitors the service over one connection and sends the call
 // over the next, if the node restarts in between. Then the caller learns that the first connection has ended.
 func TestRestartUnderLoad(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		b := c.beam("b")
 		var mu sync.Mutex

@@ -18,7 +18,7 @@ import (
 func TestSystemdUnits(t *testing.T) {
 	needs.Systemd(t)
 	t.Parallel()
-	require.NoError(t, buildPrograms())
+	require.NoError(t, buildCommand())
 	for _, name := range []string{"gonode.service", "gonode-epmd.service"} {
 		t.Run(name, func(t *testing.T) { testUnit(t, name) })
 	}

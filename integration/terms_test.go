@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/etf"
+	"gonode/integration/needs"
 )
 
 // TestTermsFromErlang shows that Erlang terms of every kind come back unchanged from an actor. See gonode_terms.erl for
@@ -96,6 +97,7 @@ func TestTermsFromGo(t *testing.T) {
 // TestTermsAtLimits shows that the largest terms arrive in both directions, and that those that Erlang refuses are
 // errors that don't end the connection.
 func TestTermsAtLimits(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		b, g := c.beam("b"), c.goNode("go", quietly)
 		connect(t, g, b)
@@ -140,6 +142,7 @@ func TestTermsAtLimits(t *testing.T) {
 
 // TestLargeStrings shows that messages with large strings, which the node sends without copying them, arrive whole.
 func TestLargeStrings(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		b, g := c.beam("b"), c.goNode("go", quietly)
 		var parts etf.List

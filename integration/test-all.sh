@@ -23,7 +23,7 @@ require() { integration/require.sh "$@"; }
 race() {
   require gcc gcc libc6-dev &&
   env -u GONODE_TEST $GOTEST -race -parallel 8 -timeout 15m ./... ./integration/... &&
-  GONODE_TEST=large $GOTEST -parallel 8 ./strategy/form
+  GONODE_TEST=long $GOTEST -parallel 8 ./strategy/form
 }
 
 erlang() {

@@ -15,6 +15,7 @@ import (
 
 	"gonode/dist/tlsdist"
 	"gonode/integration/beam"
+	"gonode/integration/needs"
 	"gonode/internal/certtest"
 )
 
@@ -28,6 +29,7 @@ var sslAccepts = map[string]string{
 // TestTLSOptions compares what Erlang and a Go node say about each option in a file for -ssl_dist_optfile, in both
 // roles. A Go node starts with an option that only Erlang refuses, but names it.
 func TestTLSOptions(t *testing.T) {
+	needs.Long(t)
 	ca := certtest.New(t)
 	cert := ca.Issue("node.pem", []string{"127.0.0.1"}, certtest.IP("127.0.0.1"))
 	base := fmt.Sprintf("{certfile, %q}, {keyfile, %q}, {cacertfile, %q}, {verify, verify_peer}", cert, cert, ca.File)

@@ -94,6 +94,7 @@ func TestTLS(t *testing.T) {
 
 // TestTLSFailures shows that nodes which can't agree on TLS say why, and that the Erlang nodes go on as before.
 func TestTLSFailures(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		ca, other := certtest.New(t), certtest.New(t)
 		names, ip := []string{"127.0.0.1"}, certtest.IP("127.0.0.1")
@@ -223,6 +224,7 @@ func TestTLSOverIPv6(t *testing.T) {
 
 // TestTLSPlainNodes shows that a Go node with TLS also connects to nodes without, if it is told their names.
 func TestTLSPlainNodes(t *testing.T) {
+	needs.Long(t)
 	eachRelease(t, func(t *testing.T, c *cluster) {
 		ca := certtest.New(t)
 		cert := ca.Issue("node.pem", []string{"127.0.0.1"}, certtest.IP("127.0.0.1"))
@@ -267,6 +269,7 @@ func TestTLSSilentClients(t *testing.T) {
 
 // TestTLSCommands shows that gonode commands use TLS, and that `gonode doctor` finds out why nodes can't agree on it.
 func TestTLSCommands(t *testing.T) {
+	needs.Long(t)
 	oneRelease(t, func(t *testing.T, c *cluster) {
 		ca, other := certtest.New(t), certtest.New(t)
 		names, ip := []string{"127.0.0.1"}, certtest.IP("127.0.0.1")

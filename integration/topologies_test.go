@@ -11,6 +11,7 @@ import (
 
 	"gonode/events"
 	"gonode/integration/beam"
+	"gonode/integration/needs"
 	"gonode/node"
 	"gonode/strategy"
 	"gonode/strategy/engine"
@@ -78,6 +79,7 @@ func greeted(t *testing.T, g *node.Node, b *beam.Node) {
 // TestPrune shows what Config.Prune does to a node that no topology names any more. Nodes that another topology names,
 // or that have connected by themselves, stay in any case.
 func TestPrune(t *testing.T) {
+	needs.Long(t)
 	oneRelease(t, func(t *testing.T, c *cluster) {
 		dropped := c.beam("dropped")
 		named := c.beam("named")

@@ -1,5 +1,5 @@
 #!/bin/bash
-# user.sh runs `make test` in a container that has what people have, and CI hasn't: Debian's packages of Erlang and Elixir, no root, no network,
+# user.sh runs `make test`, with the long tests, in a container that has what people have, and CI hasn't: Debian's packages of Erlang and Elixir, no root, no network,
 # no IPv6, a long TMPDIR, variables and files of nodes in the home directory, and a program of their own in the clone. It needs the image
 # gonode-user (images.sh), a Docker engine, and the modules that `make test` has downloaded.
 set -euo pipefail
@@ -54,7 +54,7 @@ END
 docker run --rm --init --user "$user" --network none --sysctl net.ipv6.conf.all.disable_ipv6=1 \
   -v "$work/source:$source" -w "$source" -v "$goroot:$goroot:ro" -v "$modules:$modules:ro" -v "$work/cache:$cache" \
   -v "$work/home:/user" -v "$work/tmp:$tmp" --env-file "$work/profile" \
-  -e HOME=/user -e TMPDIR="$tmp" -e GOCACHE="$cache" -e GOMODCACHE="$modules" -e GOTOOLCHAIN=local \
+  -e HOME=/user -e TMPDIR="$tmp" -e GOCACHE="$cache" -e GOMODCACHE="$modules" -e GOTOOLCHAIN=local -e GONODE_TEST=long \
   -e GOPROXY="file://$modules/cache/download" -e GOSUMDB=off \
   -e PATH="$goroot/bin:/usr/bin:/bin" gonode-user make test GOTEST="${GOTEST:-go test} -count=1" 2>&1 | tee "$work/log"
 grep -q '^With Erlang/OTP 25' "$work/log"

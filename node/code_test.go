@@ -106,6 +106,7 @@ type place struct {
 // goroutine, hang, or return a nil pointer. The node then still answers calls, names the line in its log, and ends in
 // time.
 func TestMisfits(t *testing.T) {
+	t.Parallel()
 	testMisfits(t, map[string]place{
 		"Config.Dial": {
 			func(c *Config, m *misfit) {
@@ -165,6 +166,7 @@ func TestMisfits(t *testing.T) {
 // TestMisfitsInCalls is TestMisfits for the functions that calls and messages run, and for the methods of their values.
 // TestUserCodeThatDoesNotReturn shows what callers get.
 func TestMisfitsInCalls(t *testing.T) {
+	t.Parallel()
 	fails := func(t *testing.T, n *Node, request any) {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()

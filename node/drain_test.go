@@ -29,6 +29,7 @@ func (a *answerer) HandleCall(gen.PID, gen.Ref, any) (any, error) { return a.rep
 
 // Drain waits for replies that are still being encoded.
 func TestDrainDuringReply(t *testing.T) {
+	t.Parallel()
 	for kind, serve := range map[string]func(n *Node, reply any) error{
 		"mailbox": func(n *Node, reply any) error {
 			box := mailbox(t, n, "box")

@@ -131,6 +131,7 @@ func TestVisitors(t *testing.T) {
 
 // TestSameName shows that a second node of the same name replaces the first one once, or leaves it alone with Yield.
 func TestSameName(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	shop := start(t, "shop@127.0.0.1", port)
 	same := func(yield bool) *Node {

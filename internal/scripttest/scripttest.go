@@ -19,17 +19,16 @@ func Run(t *testing.T, start func() func(words []string) (string, error)) {
 	Each(t, func(t *testing.T, s Script) { s.Run(t, start()) })
 }
 
-// Each calls test with each file in testdata, in a subtest. Those in testdata/large, which take long, need
-// GONODE_TEST=large.
+// Each calls test with each file in testdata, in a subtest. Those in testdata/long need GONODE_TEST=long.
 func Each(t *testing.T, test func(*testing.T, Script)) {
 	t.Helper()
 	files, err := filepath.Glob("testdata/*.txt")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
-	if testenv.Asked("large") {
-		large, err := filepath.Glob("testdata/large/*.txt")
+	if testenv.Asked("long") {
+		long, err := filepath.Glob("testdata/long/*.txt")
 		require.NoError(t, err)
-		files = append(files, large...)
+		files = append(files, long...)
 	}
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {

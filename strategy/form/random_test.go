@@ -8,12 +8,18 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gonode/internal/testenv"
 )
 
 // TestRandomFaults cuts and repairs networks and restarts nodes at random. No request may make global disconnect a
 // healthy node, and in the end there is one cluster.
 func TestRandomFaults(t *testing.T) {
-	for seed := range uint64(200) {
+	seeds := uint64(30)
+	if testenv.Asked("long") {
+		seeds = 200
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			w, random := newWorld(), rand.New(rand.NewPCG(seed, 0))

@@ -1,0 +1,54 @@
+#!/bin/bash
+# test.sh is `make test`: it runs the unit tests of some packages, and then the quick tests with real nodes of one Erlang
+# release. It runs both parts, and fails at the end.
+#
+#   test.sh PACKAGE...
+#
+# GONODE_TEST adds tests: see package needs.
+set -uo pipefail
+unset CDPATH
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+GO=${GO:-go}
+GOTEST=${GOTEST:-$GO test}
+failed=
+
+# vet is left to `make lint`: the first time, it checks all modules that the tests import.
+flags=(-vet=off -parallel=8)
+# Tests wait most of the time, so on a small machine, more packages run at once than it has cores.
+[ "$(getconf _NPROCESSORS_ONLN)" -ge 4 ] || flags+=(-p=4)
+run() { $GOTEST "${flags[@]}" "$@" || failed=1; }
+
+# On a new machine, the downloads of Erlang and of the modules run while Go compiles. If Go fails here, so do the tests.
+work=$(mktemp -d) || exit
+trap 'rm -rf "$work"' EXIT
+integration/otp.sh --any > "$work/release" 2> "$work/log" &
+erlang=$!
+$GO list -test -deps "$@" > /dev/null &
+modules=$!
+$GO build net/http testing
+wait $modules
+
+run "$@"
+
+wait $erlang
+status=$?
+cat "$work/log" >&2
+if [ $status = 0 ]; then
+  release=$(cat "$work/release")
+  echo "With Erlang/OTP $release:"
+  needs="${GONODE_TEST:-} otp$release"
+  dir=$(integration/otp.sh --dir)
+  if [ -x "$dir/elixir/iex" ] && [ -x "$dir/otp27/erl" ]; then needs+=" values"; fi
+  # Without Go's cache, which doesn't know the programs that these tests start.
+  GONODE_TEST=$needs run -count=1 ./integration ./integration/demo
+  result="The unit tests, and the quick tests with Erlang/OTP $release, have passed."
+else
+  if [ $status != 3 ] && [ -n "${CI:-}" ]; then # 3: there is nothing to download for this system
+    echo "FAIL: Erlang couldn't be installed."
+    failed=1
+  fi
+  result="Without Erlang, only the unit tests have run. They have passed."
+fi
+
+if [ -n "$failed" ]; then echo "Tests have failed. Look for FAIL above."; exit 1; fi
+echo "$result \`make test-all\` runs the others."
