@@ -56,6 +56,7 @@ is_installed() {
   if [ "$1" = elixir ]; then [ -x "$DIR/elixir/iex" ]; return; fi
   if [ "$1" = faketime ]; then [ -f "$DIR/faketime/libfaketime.so.1" ]; return; fi
   if [ "$1" = foreign ]; then [ -f "$DIR/foreign/usr/share/java/OtpErlang.jar" ]; return; fi
+  if is_elf "$top/root/usr/lib/erlang/bin/erlc"; then return 1; fi # it needs a script, like the other programs
   [ -f "$top/manifest" ] && [ "$(cat "$top/prefix" 2> /dev/null)" = "$top" ] && [ "$(release_of "$top/erl")" = "$1" ]
 }
 
@@ -159,7 +160,7 @@ install_release() {
 exec '$bin/erlexec' \"\$@\""
   done
   script "$top/epmd" <<< "exec '$bin/epmd' \"\$@\""
-  script "$top/erlc" <<< "ERLC_EMULATOR='$bin/erl' exec '$bin/erlc' \"\$@\""
+  for f in "$erlang/bin/erlc" "$top/erlc"; do script "$f" <<< "ERLC_EMULATOR='$bin/erl' exec '$bin/erlc' \"\$@\""; done
 
   echo "$top" > "$top/prefix"
   mv "$top/packages" "$top/manifest"            # marks the release as complete

@@ -3,6 +3,9 @@ package beam
 import (
 	"context"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -196,6 +199,20 @@ func TestNoEPMD(t *testing.T) {
 	port := freeport.Get()
 	_, err = l.Launch(t.Context(), Options{Release: release, Name: "a@127.0.0.1", EPMDPort: port})
 	require.ErrorContains(t, err, "it ended at once; it printed:")
+}
+
+// TestCompiler shows that the erlc in the root folder of a release works. A Lab uses it if the release is in PATH.
+func TestCompiler(t *testing.T) {
+	for _, release := range needs.Erlang(t) {
+		root := Start(t, Options{Release: release}).EvalTerm(t, "unicode:characters_to_binary(code:root_dir())")
+		dir := t.TempDir()
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "m.erl"), []byte("-module(m).\n"), 0o644))
+		erlc := exec.Command(filepath.Join(string(root.([]byte)), "bin", "erlc"), "m.erl")
+		erlc.Dir = dir
+		out, err := erlc.CombinedOutput()
+		require.NoError(t, err, "OTP %s: %s", release, out)
+		require.FileExists(t, filepath.Join(dir, "m.beam"))
+	}
 }
 
 // TestMissingRelease shows that the error about a release that isn't there says how to get it.
