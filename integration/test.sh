@@ -18,6 +18,8 @@ flags=(-vet=off -parallel=8)
 [ "$(getconf _NPROCESSORS_ONLN)" -ge 4 ] || flags+=(-p=4)
 run() { $GOTEST "${flags[@]}" "$@" || failed=1; }
 
+echo "Running the unit tests. The first time, it takes minutes to compile them."
+
 # On a new machine, the downloads of Erlang and of the modules run while Go compiles. If Go fails here, so do the tests.
 work=$(mktemp -d) || exit
 trap 'rm -rf "$work"' EXIT

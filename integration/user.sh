@@ -1,7 +1,7 @@
 #!/bin/bash
-# user.sh runs `make test`, with the long tests, in a container that has what people have, and CI hasn't: Debian's packages of Erlang and Elixir, no root, no network,
-# no IPv6, a long TMPDIR, variables and files of nodes in the home directory, and a program of their own in the clone. It needs the image
-# gonode-user (images.sh), a Docker engine, and the modules that `make test` has downloaded.
+# user.sh runs `make test`, with the long tests, in a container that has what people have, and CI hasn't: Debian's packages of Erlang and
+# Elixir, no root, no network, no IPv6, a long TMPDIR, variables and files of nodes in the home directory, and a program of their own in the
+# clone. It needs the image gonode-user (images.sh), a Docker engine, and the modules that `make test` has downloaded.
 set -euo pipefail
 umask 022
 unset CDPATH
