@@ -23,7 +23,7 @@ build: export GOFLAGS := -buildvcs=auto
 build: ## Build the command: bin/gonode
 	$(GO) build -trimpath -o bin/gonode ./cmd/gonode
 
-demo: ## Run a Go node with three Erlang nodes that join, crash and return, and a page to watch them in a browser
+demo: ## Run a Go node with three Erlang nodes that join, crash and return, and then show them on a page
 	@echo "Preparing the demo. The first time, downloading and compiling take about a minute."
 	@if release=$$($(OTP) --any); then $(GO) run ./integration/demo -release $$release; \
 	else echo "Erlang is missing. This demo has only Go nodes:"; $(GO) run ./cmd/gonode run --demo $$([ -t 0 ] || echo --demo-for 5s); fi
