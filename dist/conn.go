@@ -148,7 +148,7 @@ func (c *Conn) awaitRoom(ctx context.Context) error {
 			c.mu.Lock()
 		case <-ctx.Done():
 			c.mu.Lock()
-			return fmt.Errorf("send to %s: the peer reads too slowly: %w", string(c.dialect.Peer.Name), ctx.Err())
+			return fmt.Errorf("send to %s: the peer is reading too slowly: %w", string(c.dialect.Peer.Name), ctx.Err())
 		}
 	}
 	return nil

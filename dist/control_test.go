@@ -195,7 +195,7 @@ func TestTooDeep(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, whole)
 	var term any
-	require.ErrorContains(t, s.Message.(etf.Raw).Unmarshal(&term), "nested too deep")
+	require.ErrorContains(t, s.Message.(etf.Raw).Unmarshal(&term), "nested too deeply")
 }
 
 // TestControlIdentity checks that process identifiers of this node are translated to their wire format when sent, and

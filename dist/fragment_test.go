@@ -307,7 +307,7 @@ func TestNoMemoryForAll(t *testing.T) {
 			request := s.Message.(etf.Tuple)[2]
 			if _, dropped := request.(TooLarge); dropped {
 				_, err := etf.Marshal(request)
-				require.ErrorContains(t, err, "no memory for a message of 20000")
+				require.ErrorContains(t, err, "not enough memory for a message of 20000")
 				refused++
 				continue
 			}

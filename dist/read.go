@@ -251,7 +251,7 @@ func (c *Conn) checkSilence(r *reader) error {
 		return nil
 	}
 	return &ConnError{Reason: ReasonTickTimeout,
-		Err: fmt.Errorf("tick timeout: nothing received for %v: the peer or the network hangs, "+
+		Err: fmt.Errorf("tick timeout: nothing received for %v: the peer or the network is unresponsive, "+
 			"or the peer has a longer net_ticktime", time.Duration(c.tickTime.Load()))}
 }
 
@@ -318,7 +318,7 @@ func (in *inbox) header(b []byte) (message []byte, atoms []any, err error) {
 	in.terms.AliasFrom, in.tooLarge = 0, TooLarge{}
 	if !hasHeader(in.flags) {
 		if b[0] != passThrough {
-			return nil, nil, fmt.Errorf("the first byte is %d instead of %d, which frames without distribution header start with", b[0], passThrough)
+			return nil, nil, fmt.Errorf("the first byte is %d instead of %d, which starts a frame without a distribution header", b[0], passThrough)
 		}
 		return b[1:], nil, nil
 	}
@@ -406,7 +406,7 @@ type TooLarge struct{ Size, Limit int }
 // MarshalETF implements etf.Marshaler.
 func (m TooLarge) MarshalETF() (any, error) {
 	if m.Limit == 0 {
-		return nil, fmt.Errorf("no memory for a message of %d bytes: too many large ones arrive at the same time", m.Size)
+		return nil, fmt.Errorf("not enough memory for a message of %d bytes: too many large messages are arriving at once", m.Size)
 	}
 	return nil, fmt.Errorf("a message of %d bytes is too large: the limit (max_frame) is %d", m.Size, m.Limit)
 }

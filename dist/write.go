@@ -307,7 +307,7 @@ func (q *queue) add(from gen.PID, e *encoder) error {
 	size := e.size()
 	const head = 16 << 20 // more than the size of any header
 	if !e.large && uint64(size)+head > math.MaxUint32 {
-		return fmt.Errorf("%d bytes are too large for a frame, and the peer doesn't support fragments", size)
+		return fmt.Errorf("a message of %d bytes is too large for a frame, and the peer doesn't support fragments", size)
 	}
 	q.signals++
 	at := slices.IndexFunc(q.lanes, func(l *lane) bool { return l.from == from })

@@ -57,7 +57,7 @@ func (c *Client) Names(ctx context.Context, host string) (nodes []Node, err erro
 	return nodes, err
 }
 
-var errRefused = errors.New("nodes are registered, or this epmd is part of a node")
+var errRefused = errors.New("nodes are still registered, or this epmd is embedded in a node")
 
 // Kill stops epmd, like epmd -kill. The request is accepted only from the same host, and only while no nodes are
 // registered.

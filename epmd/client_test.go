@@ -58,20 +58,20 @@ func TestClientErrors(t *testing.T) {
 		reason Reason
 		text   string
 	}{
-		{"lookup, none", "w\x01", false, lookup, ReasonNotFound, "epmd: cannot look up a at 127.0.0.1:4369: epmd knows no node of that name"},
+		{"lookup, none", "w\x01", false, lookup, ReasonNotFound, "epmd: cannot look up a at 127.0.0.1:4369: no node is registered under that name"},
 		{"lookup, closed", "", false, lookup, ReasonClosed, "a proxy"},
 		{"lookup, truncated", "w\x00\x15", false, lookup, ReasonProtocol, ""},
-		{"lookup, silent", "", true, lookup, ReasonTimeout, "no answer in time"},
-		{"lookup, not epmd", "HTTP/1.1 400\r\n", false, lookup, ReasonProtocol, "not from an epmd"},
+		{"lookup, silent", "", true, lookup, ReasonTimeout, "the request timed out"},
+		{"lookup, not epmd", "HTTP/1.1 400\r\n", false, lookup, ReasonProtocol, "not from epmd"},
 		{"names, closed", "", false, names, ReasonClosed, ""},
 		{"names, not epmd", "HTTP/1.1 400\r\n", false, names, ReasonProtocol, ""},
 		{"names, no end", "\x00\x00\x11\x11name a at port 1\n", true, names, ReasonTimeout, ""},
 		{"names, too much", strings.Repeat("x", maxAnswer+1), false, names, ReasonProtocol, "more than"},
-		{"register, taken", "v\x01\x00\x00\x00\x63", true, register, ReasonTaken, "a node of that name is already registered on this host: choose"},
+		{"register, taken", "v\x01\x00\x00\x00\x63", true, register, ReasonTaken, "a node with that name is already registered on this host: choose"},
 		{"register, closed", "", false, register, ReasonClosed, "restart it"},
 		{"register, truncated", "v\x00\x00", false, register, ReasonClosed, ""},
 		{"register, not epmd", "SSH-2.0", false, register, ReasonProtocol, ""},
-		{"kill, no", "NO", false, kill, ReasonRefused, "nodes are registered"},
+		{"kill, no", "NO", false, kill, ReasonRefused, "nodes are still registered"},
 		{"kill, not epmd", "HTTP/1.1 400\r\n", false, kill, ReasonProtocol, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -183,7 +183,7 @@ func TestErrorAddress(t *testing.T) {
 		e, _ := errors.AsType[*Error](err)
 		require.NotNil(t, e)
 		cause, remedy := e.Advice()
-		require.Equal(t, "epmd at db1.example.org:4369 (203.0.113.7): no answer in time", cause)
+		require.Equal(t, "epmd at db1.example.org:4369 (203.0.113.7): the request timed out", cause)
 		require.Contains(t, remedy, "check the address")
 		require.ErrorContains(t, err, "(203.0.113.7)")
 	}
@@ -228,7 +228,7 @@ func TestCallerTimeout(t *testing.T) {
 	defer cancel()
 	_, err = (&Client{Port: ln.Addr().(*net.TCPAddr).Port}).Lookup(ctx, "127.0.0.1", "b")
 	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.ErrorContains(t, err, "no answer in time")
+	require.ErrorContains(t, err, "the request timed out")
 }
 
 // TestWithoutLocalhost finds the epmd of this host although /etc/hosts lacks its name.

@@ -50,19 +50,19 @@ const (
 // reasons has the cause and the remedy for each Reason.
 var reasons = [...]struct{ cause, remedy string }{
 	ReasonUnreachable: {"the host can't be reached", "check its address, routes and firewalls"},
-	ReasonResolve:     {"the host name has no address", "check its spelling, /etc/hosts and the DNS"},
-	ReasonNoServer: {"no epmd listens there", "start the node on that host. If it runs, " +
+	ReasonResolve:     {"the host name does not resolve", "check its spelling, /etc/hosts and DNS"},
+	ReasonNoServer: {"epmd is not listening", "start the node on that host. If it is already running, " +
 		"use the same ERL_EPMD_PORT on both hosts or, if it runs without epmd, give its port (gonode --port)"},
-	ReasonTimeout: {"no answer in time", "check the address, and whether a firewall blocks the port or epmd hangs; " +
-		"gonode doctor finds the cause"},
-	ReasonClosed: {"the connection was closed without an answer", "a proxy, such as the sidecar of a service mesh, may " +
-		"accept the connection instead of epmd: exclude the ports of epmd and of the nodes from it"},
-	ReasonProtocol: {"the answer is not from an epmd", "another program listens on this port: check ERL_EPMD_PORT"},
-	ReasonNotFound: {"epmd knows no node of that name", "start the node, or check its name and ERL_EPMD_PORT; " +
-		"gonode doctor lists the nodes that epmd knows"},
-	ReasonTaken: {"a node of that name is already registered on this host", "choose another name, or stop " +
+	ReasonTimeout: {"the request timed out", "check the address, and whether a firewall blocks the port or epmd is unresponsive; " +
+		"run gonode doctor to find the cause"},
+	ReasonClosed: {"the connection was closed without a response", "a proxy, such as the sidecar of a service mesh, may " +
+		"be intercepting the connection: exclude the epmd port and the node ports from the proxy"},
+	ReasonProtocol: {"the response is not from epmd", "another program is listening on this port: check ERL_EPMD_PORT"},
+	ReasonNotFound: {"no node is registered under that name", "start the node, or check its name and ERL_EPMD_PORT; " +
+		"gonode doctor lists the registered nodes"},
+	ReasonTaken: {"a node with that name is already registered on this host", "choose another name, or stop " +
 		"that node, which may be an older instance of this program"},
-	ReasonRefused: {"epmd refuses", "stop its nodes first; an epmd that is embedded in a node stops with that node"},
+	ReasonRefused: {"epmd refused the request", "stop its nodes first; an epmd that is embedded in a node stops with that node"},
 	ReasonInvalid: {"invalid argument", ""},
 	ReasonListen: {"the port is not available",
 		"use the epmd that is running (mode auto or external), or choose another port or address"},
@@ -147,7 +147,7 @@ func withCause(err, cause error) error {
 }
 
 // errProtocol is wrapped by errors about malformed answers.
-var errProtocol = errors.New("malformed answer")
+var errProtocol = errors.New("malformed response")
 
 // reasonOf classifies the error of a request that was made with ctx.
 func reasonOf(ctx context.Context, err error) Reason {

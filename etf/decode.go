@@ -166,7 +166,7 @@ func (r *Reader) open(what string, n, tail uint64) bool {
 	case n+tail > uint64(r.left):
 		r.exceeds("%s of %d elements, but only %d more are allowed", what, n, r.left)
 	case r.depth <= 0:
-		r.exceeds("%s is nested too deep", what)
+		r.exceeds("%s is nested too deeply", what)
 	default:
 		r.pending += int(n + tail)
 		r.left -= int(n + tail)

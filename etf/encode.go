@@ -153,7 +153,7 @@ func (e *Encoder) text(dst []byte, s string) ([]byte, error) {
 }
 
 const (
-	tooDeep = "nested too deep; the value may contain itself"
+	tooDeep = "nested too deeply; the value may contain itself"
 
 	// maxKeyDepth limits the depth of map keys. The search for duplicate keys encodes a map in a key once for each map
 	// around it.

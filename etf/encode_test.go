@@ -82,7 +82,7 @@ func TestEncodeErrors(t *testing.T) {
 		"export":           {Export{"m", "f", 256}, "arity 256"},
 		"fun":              {Fun{Module: "m", Arity: -1, PID: gen.PID{Node: "n"}}, "arity -1"},
 		"channel":          {make(chan int), "chan int can't be encoded"},
-		"contains itself":  {self, "nested too deep"},
+		"contains itself":  {self, "nested too deeply"},
 		"record's module":  {Record{Module: "\xff"}, "UTF-8"},
 		"record's name":    {Record{Name: "\xff"}, "UTF-8"},
 		"record's field":   {Record{Fields: []Field{{Name: "\xff"}}}, "UTF-8"},

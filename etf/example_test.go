@@ -74,7 +74,7 @@ func ExampleParseText() {
 	fmt.Println(err)
 	// Output:
 	// {gen_tcp,connect,["localhost",80,[binary,{active,false}]]} <nil>
-	// etf: syntax error at byte 5: Value is a variable; write 'Value' for an atom, 'Elixir.Value' for a module of Elixir
+	// etf: syntax error at byte 5: Value is a variable; write 'Value' for an atom, 'Elixir.Value' for an Elixir module
 }
 
 func ExampleText() {

@@ -365,7 +365,7 @@ func TestAtomOption(t *testing.T) {
 	require.Equal(t, "atom", specs.Named[0].Spec.Keys[0].Value.Type)
 	require.ErrorContains(t, CheckType(reflect.TypeFor[struct {
 		N int `etf:",atom"`
-	}]()), `option "atom" is not for int`)
+	}]()), `option "atom" does not apply to int`)
 }
 
 func TestKeyword(t *testing.T) {

@@ -94,7 +94,7 @@ func (f *fieldInfo) setOptions(t reflect.Type, tag string) error {
 }
 
 func notFor(option string, t reflect.Type) error {
-	return fmt.Errorf("option %q is not for %v", option, t)
+	return fmt.Errorf("option %q does not apply to %v", option, t)
 }
 
 func (convert convertFunc) encode(e *Encoder, dst []byte, v reflect.Value, depth int) ([]byte, error) {

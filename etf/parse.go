@@ -167,7 +167,7 @@ func (p *parser) term() any {
 	}
 	name := p.atom()
 	if isCall.MatchString(p.text[p.at:]) {
-		p.fail("a function isn't called here; write its result instead of %s:...", string(name))
+		p.fail("function calls are not evaluated here; write its result instead of %s:...", string(name))
 	}
 	return name
 }
@@ -241,7 +241,7 @@ func (p *parser) mapTerm() any {
 	start := p.at
 	if p.next(); !p.skip("{") {
 		p.at = start
-		p.fail("ports, references, funs and records have no literal")
+		p.fail("ports, references, funs and records have no literal syntax")
 	}
 	m := Map{}
 	for p.more("}", len(m) == 0) {
@@ -263,9 +263,9 @@ func (p *parser) atom() gen.Atom {
 	case c == '\'':
 		word = string(p.quoted())
 	case word == "<":
-		p.fail("pids have no literal")
+		p.fail("pids have no literal syntax")
 	case c == '_' || c >= 'A' && c <= 'Z' || c >= 'À' && c <= 'Þ' && c != '×':
-		p.fail("%s is a variable; write '%s' for an atom, 'Elixir.%s' for a module of Elixir", word, word, word)
+		p.fail("%s is a variable; write '%s' for an atom, 'Elixir.%s' for an Elixir module", word, word, word)
 	case !bareAtom.MatchString(word):
 		p.unexpected("a term")
 	case isReserved(word) && word != "maybe" && word != "else": // atoms unless the maybe feature is enabled

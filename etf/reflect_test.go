@@ -200,8 +200,8 @@ func TestMarshalRefuses(t *testing.T) {
 			B int `etf:"x"`
 		}{}, "x"},
 		{reflect.New(longName).Interface(), "255 characters"},
-		{endless{}, "nested too deep"},
-		{cycle, "nested too deep"},
+		{endless{}, "nested too deeply"},
+		{cycle, "nested too deeply"},
 		{[]unknownOption{{}}, `etf: [0]: etf.unknownOption.A: `},
 		{[]unknownOption{{}}, `etf: [0]: etf.unknownOption.A: `}, // the second error has the same path
 	} {

@@ -440,7 +440,7 @@ func ownInterface(name string) (string, error) {
 	defer cancel()
 	addrs, err := net.DefaultResolver.LookupIPAddr(ctx, host)
 	if err != nil {
-		return "", fmt.Errorf("the host of node name %s can't be resolved: %w: check its spelling, /etc/hosts and the DNS", name, err)
+		return "", fmt.Errorf("the host of node name %s can't be resolved: %w: check its spelling, /etc/hosts and DNS", name, err)
 	}
 	loopback := ""
 	for _, a := range addrs {

@@ -82,9 +82,9 @@ func (e *addressError) Unwrap() error { return e.error }
 
 // unreachable explains why the port of a node can't be reached. source says where the address comes from.
 func unreachable(err error, source string) error {
-	remedy := "check the address, and whether a firewall blocks the port; gonode doctor finds the cause"
+	remedy := "check the address, and whether a firewall blocks the port; run gonode doctor to find the cause"
 	if syserr.Is(err, syscall.ECONNREFUSED) {
-		remedy = "the node has just stopped, or it listens on another address or port; gonode doctor finds the cause"
+		remedy = "the node has just stopped, or is listening on another address or port; run gonode doctor to find the cause"
 	}
 	return &addressError{err, source + ": " + remedy}
 }
@@ -306,7 +306,7 @@ func (n *Node) resolve(ctx context.Context, peer, host string) (address, source 
 	if !n.cfg.asksEPMD {
 		return address, "its name was resolved to this address", err
 	}
-	return address, "epmd has registered it there", err
+	return address, "it is registered with epmd at this address", err
 }
 
 // withHost returns address with another host, unless that is empty or address has no name to look up.

@@ -287,7 +287,7 @@ func TestDiscoveryEvents(t *testing.T) {
 	broken := errors.New("the API is down")
 	source.say("b@127.0.0.1")
 	failed := decision(t, sub, engine.KindFailed, "b@127.0.0.1")
-	require.Contains(t, failed.Reason, "epmd knows no node of that name")
+	require.Contains(t, failed.Reason, "no node is registered under that name")
 	source <- strategy.Set{Partial: broken}
 	down := next[events.StrategyFailed](t, sub)
 	require.Equal(t, "test", down.Source)

@@ -45,7 +45,7 @@ func TestRestartWithoutDNS(t *testing.T) {
 	// An answer counts, also that there is no such host.
 	server.Set(t)
 	require.True(t, a.Disconnect("b@b.test"))
-	require.ErrorContains(t, a.Connect(within(t), "b@b.test"), "the host name has no address")
+	require.ErrorContains(t, a.Connect(within(t), "b@b.test"), "the host name does not resolve")
 	server.Set(t, record)
 	require.NoError(t, a.Discovery().WaitMembers(within(t), 1))
 

@@ -36,7 +36,7 @@ func TestListedByAddress(t *testing.T) {
 	require.NoError(t, a.Discovery().WaitMembers(within(t), 1))
 	require.Equal(t, "b@127.0.0.1", a.Nodes()[0].Name)
 	require.NoError(t, a.Discovery().WaitMembers(within(t), 0), "the node doesn't wait for the other names")
-	require.Contains(t, a.Discovery().Explain("b@10.0.0.2").String(), "the node calls itself b@127.0.0.1")
+	require.Contains(t, a.Discovery().Explain("b@10.0.0.2").String(), "the node identifies itself as b@127.0.0.1")
 	require.Contains(t, a.Discovery().Explain("a@10.0.0.1").String(), "it is this node")
 	var listed []string
 	for _, status := range a.Discovery().Status() {

@@ -260,7 +260,7 @@ func TestDescribe(t *testing.T) {
 
 	for name, want := range map[gen.Atom]string{
 		"stok":   "there is no service stok; did you mean stock?",
-		"length": "the service length has only one function, so it doesn't describe it",
+		"length": "the service length has a single unnamed function, so it has no description",
 	} {
 		_, err := ask(name)
 		require.ErrorContains(t, err, want)

@@ -115,7 +115,7 @@ func TestMiddleware(t *testing.T) {
 	require.ErrorIs(t, b.RPC(within(t), a.Name(), "m", "unknown", nil), ErrUndef)
 	err := b.RPC(within(t), a.Name(), "MyApp.Repo", "all", nil)
 	require.ErrorIs(t, err, ErrUndef)
-	require.ErrorContains(t, err, "Elixir's module MyApp.Repo is called Elixir.MyApp.Repo")
+	require.ErrorContains(t, err, "the Elixir module MyApp.Repo is called Elixir.MyApp.Repo")
 	require.Len(t, in.take(), 2, "unknown functions are not part of the program")
 }
 

@@ -254,7 +254,7 @@ func (n *Node) RPC(ctx context.Context, node, module, function string, result an
 			}
 			hint := ""
 			if errors.Is(err, ErrUndef) && !strings.HasPrefix(module, "Elixir.") && elixirModule.MatchString(module) {
-				hint = "; Elixir's module " + module + " is called Elixir." + module
+				hint = "; the Elixir module " + module + " is called Elixir." + module
 			}
 			return fmt.Errorf("%s on %s: %w%s", name, node, err, hint)
 		})

@@ -287,7 +287,7 @@ func testStreamCast(t *testing.T) {
 	elixir.Cast("prices", `:forever`)
 	elixir.Call("prices", `:short`).Returns(`{:ok, "quick"}`)
 	synctest.Wait()
-	require.Contains(t, log.String(), "forever returns a stream, so it has no use for a cast")
+	require.Contains(t, log.String(), "forever returns a stream, so it can't be called with a cast")
 	require.Empty(t, p.ended)
 }
 

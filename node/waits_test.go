@@ -40,7 +40,7 @@ func TestCallingSelf(t *testing.T) {
 		for _, path := range [][]gen.Atom{{"a", "a"}, {"a", "b", "a"}, {"a", "b", "c", "b"}} {
 			err := n.Call(within(t), path[0], path[1:], etf.OK(nil))
 			require.ErrorContains(t, err, "calling_self")
-			require.ErrorContains(t, err, "the only worker of "+string(path[len(path)-1])+" waits for this call")
+			require.ErrorContains(t, err, "the only worker of "+string(path[len(path)-1])+" is waiting for this call")
 		}
 	}
 	require.Zero(t, n.services.Usage().Blocked)

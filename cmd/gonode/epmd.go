@@ -49,7 +49,7 @@ func epmdNamesCommand(a *cli.App) *cobra.Command {
 			if _, host, isNode := strings.Cut(host, "@"); isNode {
 				return cli.WithHint(cli.Usagef("%q is a node, not a host", args[0]), "use %s", host)
 			}
-			over := a.Busy("asking the epmd of %s", host)
+			over := a.Busy("querying epmd on %s", host)
 			client := epmd.Client{Port: port.Port, Timeout: timeout}
 			nodes, err := client.Names(cmd.Context(), host)
 			over()

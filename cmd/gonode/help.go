@@ -30,7 +30,7 @@ func helpCommand() *cobra.Command {
 				if near := nearest.Word(unknown[0], names(about)); near != "" {
 					return cli.WithHint(err, "did you mean %s?", near)
 				}
-				return cli.WithHint(err, "gonode help lists them")
+				return cli.WithHint(err, "run gonode help for a list")
 			}
 			about.InitDefaultHelpFlag() // these two list the flags
 			about.InitDefaultVersionFlag()

@@ -62,7 +62,7 @@ func collectCalls(ch chan<- prometheus.Metric, st node.Stats) {
 		for result, count := range calls.Results {
 			counter(ch, "calls_finished_total",
 				"Finished calls by kind (service, function, outgoing), name and result. Canceled means that the caller has "+
-					"given up. Beyond 500 names of a kind, the name is other.",
+					"given up. After 500 names of one kind, further names are reported as other.",
 				count, "kind", string(kind), "name", name, "result", result)
 		}
 		buckets := make(map[float64]uint64, len(calls.Within))
@@ -74,7 +74,7 @@ func collectCalls(ch chan<- prometheus.Metric, st node.Stats) {
 		ch <- prometheus.MustNewConstHistogram(desc, total(calls), calls.Time.Seconds(), buckets, values...)
 		gauge(ch, "calls_running", "Calls that are running.", calls.Running, labels...)
 		if kind == node.KindService {
-			gauge(ch, "calls_waiting", "Calls that wait for a worker of the service.", calls.Waiting, "name", name)
+			gauge(ch, "calls_waiting", "Calls waiting for a worker of the service.", calls.Waiting, "name", name)
 		}
 	})
 }

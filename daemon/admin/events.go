@@ -45,7 +45,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 	default:
 		s.metrics.streamsRefused.Inc()
 		w.Header().Set("Retry-After", "5")
-		web.WriteText(w, http.StatusServiceUnavailable, fmt.Sprintf("too many clients of /events: at most %d\n", cap(s.streams)))
+		web.WriteText(w, http.StatusServiceUnavailable, fmt.Sprintf("too many clients of /events: the limit is %d\n", cap(s.streams)))
 		return
 	}
 	s.conns.Exempt(r)

@@ -23,7 +23,7 @@ func (s *Server) cluster(found health.Cluster, members Members) health.Cluster {
 		isRetried := m.Status == string(engine.StateDialing) && m.Attempts > 0
 		hasLeft := m.Connects > 0 && slices.Equal(m.Sources, []string{"mesh"}) // the survey decides whether it is missed
 		if (m.Status == string(engine.StateWaiting) || isRetried) && !surveyed[m.Node] && !hasLeft {
-			found.Nodes = append(found.Nodes, health.Node{Name: m.Node, Missing: cmp.Or(m.LastError, "it wasn't reached yet")})
+			found.Nodes = append(found.Nodes, health.Node{Name: m.Node, Missing: cmp.Or(m.LastError, "it has not been reached yet")})
 		}
 	}
 	sources := s.node.Discovery().Sources()

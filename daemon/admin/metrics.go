@@ -39,7 +39,7 @@ func newMetrics(s *Server) *metrics {
 			Buckets: prometheus.ExponentialBuckets(100e-6, 2, 16),
 		}),
 		pingsFailed: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "gonode_round_trips_failed_total", Help: "Measurements of the round-trip time that failed.",
+			Name: "gonode_round_trips_failed_total", Help: "Failed round-trip time measurements.",
 		}),
 		streamsRefused: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "gonode_event_streams_refused_total",
@@ -132,7 +132,7 @@ func collectTraffic(ch chan<- prometheus.Metric, st node.Stats) {
 		counter(ch, "lost_messages_total", "Messages dropped because their node could not be reached.", count,
 			"peer", string(peer))
 	}
-	counter(ch, "service_calls_rejected_total", "Calls of services that were refused as overloaded.", st.Rejected)
+	counter(ch, "service_calls_rejected_total", "Service calls that were refused as overloaded.", st.Rejected)
 }
 
 func collectConnecting(ch chan<- prometheus.Metric, st node.Stats) {
@@ -184,23 +184,23 @@ func (m *metrics) collectDiscovery(ch chan<- prometheus.Metric) {
 		states[w.State]++
 	}
 	for state, count := range states {
-		gauge(ch, "wanted_nodes", "Nodes that topologies name, by state. Waiting is for the next attempt to connect.",
+		gauge(ch, "wanted_nodes", "Nodes listed by topologies, by state. Waiting means that the next connection attempt is pending.",
 			count, "state", string(state))
 	}
 	var requests uint64
 	for _, s := range n.Discovery().Sources() {
 		source := []string{"source", s.Name}
-		gauge(ch, "discovery_nodes", "Nodes that the topology names. Source mesh is what other members know.",
+		gauge(ch, "discovery_nodes", "Nodes listed by the topology. The source mesh counts the nodes that other members report.",
 			s.Nodes, source...)
-		gauge(ch, "discovery_up", "1 if the latest answer of the topology was complete, otherwise 0.",
+		gauge(ch, "discovery_up", "1 if the latest result of the topology was complete, otherwise 0.",
 			truth(s.Error == ""), source...)
 		for outcome, count := range map[string]uint64{"full": s.Answers, "failed": s.Failures} {
 			counter(ch, "discovery_answers_total",
-				"Answers of the topology, by outcome: full, or failed, which includes incomplete ones.",
+				"Discovery results of the topology, by outcome: full, or failed, which includes incomplete ones.",
 				count, "source", s.Name, "outcome", outcome)
 		}
 		if !s.Last.IsZero() {
-			gauge(ch, "discovery_last_answer_seconds", "Unix time of the latest answer of the topology.",
+			gauge(ch, "discovery_last_answer_seconds", "Unix time of the latest result of the topology.",
 				seconds(s.Last), source...)
 		}
 		if s.Form != nil {
@@ -220,7 +220,7 @@ func (m *metrics) collectProblems(ch chan<- prometheus.Metric) {
 	m.server.mu.Lock()
 	defer m.server.mu.Unlock()
 	for _, kind := range health.Kinds() {
-		gauge(ch, "problems", "Problems of the cluster by kind. A problem that several nodes have counts for each.", m.server.counts[kind], "kind", kind)
+		gauge(ch, "problems", "Problems of the cluster by kind. A problem is counted once for each affected node.", m.server.counts[kind], "kind", kind)
 	}
 	for _, t := range m.server.nodeProblems {
 		gauge(ch, "node_problems", "1 for each problem of a node, with its level (bad, warn), and the service that it "+
@@ -239,13 +239,13 @@ func (m *metrics) collectNodes(ch chan<- prometheus.Metric) {
 			continue
 		}
 		node := []string{"node", n.Name}
-		gauge(ch, "node_memory_bytes", "Memory that the node uses, by its own account.", f.Memory, node...)
+		gauge(ch, "node_memory_bytes", "Memory usage as reported by the node.", f.Memory, node...)
 		for part, bytes := range f.Parts {
 			gauge(ch, "node_memory_part_bytes", "Memory of an Erlang node for processes, binaries or ets.", bytes,
 				"node", n.Name, "part", part)
 		}
 		gauge(ch, "node_processes", "Processes of the node.", f.Processes, node...)
-		gauge(ch, "node_run_queue", "Processes of the node that wait for a scheduler.", f.Waiting, node...)
+		gauge(ch, "node_run_queue", "Processes of the node that are waiting for a scheduler.", f.Waiting, node...)
 		gauge(ch, "node_longest_mailbox_messages", "Messages in the longest mailbox of the node.", f.Mailbox, node...)
 		if f.Blocked != nil {
 			gauge(ch, "node_blocked_processes", "Processes of an Erlang node that have waited for another process or a server "+
@@ -269,7 +269,7 @@ func (m *metrics) collectHooks(ch chan<- prometheus.Metric) {
 		for result, count := range map[string]uint64{"ok": h.OK, "failed": h.Failed, "timeout": h.TimedOut} {
 			counter(ch, "hook_runs_total", "Runs of the hook, by result.", count, "hook", h.Name, "result", result)
 		}
-		counter(ch, "hook_retries_total", "Requests of the webhook that were repeated.", h.Retries, hook...)
+		counter(ch, "hook_retries_total", "Webhook requests that were retried.", h.Retries, hook...)
 		counter(ch, "hook_dropped_events_total", "Events that the hook missed because it was too slow.", h.Skipped, hook...)
 		gauge(ch, "hook_queued_events", "Events waiting for the hook.", h.Queued, hook...)
 		gauge(ch, "hooks_running", "Runs of the hook that are in progress.", h.Running, hook...)

@@ -137,7 +137,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.handler.S
 // Start listens on the addresses in Config.Listen and serves requests in the background until Shutdown. It fails if it
 // can't listen on one of them. Start can be called only once.
 func (s *Server) Start() error {
-	err := errors.New("admin: Start was called before")
+	err := errors.New("admin: Start was already called")
 	s.started.Do(func() { err = s.start() })
 	return err
 }

@@ -170,7 +170,7 @@ func TestUnixSocket(t *testing.T) {
 	require.NoError(t, err)
 	resp.Body.Close()
 	require.Equal(t, http.StatusOK, resp.StatusCode)
-	require.ErrorContains(t, New(n, Config{Listen: []string{"unix:" + path}}).Start(), "another process uses the socket")
+	require.ErrorContains(t, New(n, Config{Listen: []string{"unix:" + path}}).Start(), "another process is using the socket")
 	require.NoError(t, shutdown(s))
 	require.NoFileExists(t, path)
 

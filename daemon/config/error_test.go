@@ -27,8 +27,8 @@ func TestFileErrors(t *testing.T) {
 		{"- a", `f.yaml:1:1: want keys with values, such as "name: ..."`},
 		{"go", `f.yaml:1:1: want keys with values, such as "name: ..."`},
 		{"hidden: true\nhidden: false", `f.yaml:2:1: key "hidden" is already set in line 1`},
-		{"hidden: true\n---\nhidden: false", "f.yaml: more than one YAML document: remove the line ---"},
-		{"? [a, b]\n: c", "f.yaml:1:3: a key must be a word"},
+		{"hidden: true\n---\nhidden: false", "f.yaml: more than one YAML document: remove the --- line"},
+		{"? [a, b]\n: c", "f.yaml:1:3: a key must be a plain string"},
 		{"http: &h {listen: 9140}\n<<: *h", "f.yaml:2:1: merge keys (<<) are not supported: write the keys out, or use an alias (*) for a whole value"},
 		{strings.Repeat("a: [", 1) + strings.Repeat("[", 40) + strings.Repeat("]", 41), "f.yaml:1:35: the configuration is too large: want at most 100000 values, counting each use of an alias, and 32 levels"},
 
@@ -97,8 +97,8 @@ func TestTopologyErrors(t *testing.T) {
 		{"strategy: epmd", "topologies.t has neither nodes nor hosts: set hosts to a list of host names or node names"},
 		{"strategy: epmd\nnodes: [a]", `topologies.t.nodes: invalid node name "a": missing @host`},
 		{"strategy: epmd\nhosts: [a@localhost]", `topologies.t.hosts: "a@localhost": long and short node names do not mix: this node, gonode@127.0.0.1, has a long name and a@localhost a short one: start this node with --name gonode@localhost`},
-		{"strategy: epmd\nhosts: h1,,h2", `topologies.t.hosts is "": want some text`},
-		{"strategy: epmd\nhosts: ['a b']", `topologies.t.hosts: "a b": a host can't contain spaces, control characters or letters beyond ASCII`},
+		{"strategy: epmd\nhosts: h1,,h2", `topologies.t.hosts is "": want a non-empty string`},
+		{"strategy: epmd\nhosts: ['a b']", `topologies.t.hosts: "a b": a host can't contain spaces, control characters or non-ASCII letters`},
 		{"strategy: epmd\nhost: [a]", `unknown key "host" in topologies.t: did you mean hosts?`},
 		{"strategy: local-epmd\nintervall: 5s", `unknown key "intervall" in topologies.t: did you mean interval?`},
 

@@ -167,7 +167,7 @@ func TestNotations(t *testing.T) {
 func TestLeftovers(t *testing.T) {
 	for name, setting := range everySetting() {
 		for text, problem := range map[string]string{
-			"a-${HOST}": "nothing has replaced", "a-%H": "nothing has replaced", "“a": "a curly quotation mark",
+			"a-${HOST}": "was not replaced", "a-%H": "was not replaced", "“a": "a curly quotation mark",
 			"a\u00a0b": "a no-break space", "a\u200bb": "an invisible character",
 		} {
 			o := setting()

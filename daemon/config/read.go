@@ -224,7 +224,7 @@ func (r *reader) text(o option, to reflect.Value, key string, v value) {
 		if o.secret || o.private {
 			problem = err.Error()
 		}
-		if leftover != "" && !strings.Contains(problem, "nothing has replaced") {
+		if leftover != "" && !strings.Contains(problem, "was not replaced with its value") {
 			problem += "; it has " + leftover
 		}
 		r.errs = append(r.errs, &Error{Origin: v.at, Key: key, Problem: problem, Err: err})

@@ -106,7 +106,7 @@ func TestTypedText(t *testing.T) {
 func TestWarnings(t *testing.T) {
 	c, err := parse("topologies:\n  a:\n    strategy: gossip\n    secret: ${SECRET}\n  b:\n    strategy: gossip\n    secret: System.fetch_env!(\"SECRET\")\n")
 	require.NoError(t, err)
-	const problem = "has an expression that nothing has replaced with its value"
+	const problem = "has an expression that was not replaced with its value"
 	require.Equal(t, []string{"f.yaml:4:13: topologies.a.secret " + problem, "f.yaml:7:13: topologies.b.secret " + problem}, c.Warnings)
 	c, err = parse(" \n")
 	require.NoError(t, err)
@@ -118,8 +118,8 @@ func TestWarnings(t *testing.T) {
 func TestPeopleMistakes(t *testing.T) {
 	for text, want := range map[string]string{
 		"name: go@[::1]":                                                "write an IPv6 address without brackets",
-		"name: go@127.0.0.1:9100":                                       "a name has no port",
-		"name: go@${POD_IP}":                                            "nothing has replaced ${POD_IP} with its value",
+		"name: go@127.0.0.1:9100":                                       "a node name can't include a port",
+		"name: go@${POD_IP}":                                            "${POD_IP} was not replaced with its value",
 		"listen: :9105-9100":                                            "want host:port",
 		"listen: :99999":                                                "want host:port",
 		"listen: :9_100":                                                "want host:port",
@@ -129,7 +129,7 @@ func TestPeopleMistakes(t *testing.T) {
 		"permissions: [{functions: math}]":                              "want module:function or a pattern",
 		"hooks: {run: 'NodeDown=page'}":                                 "did you mean nodedown?",
 		"hooks: {run: 'nodedown:db1=page'}":                             "want the name of a node or a pattern",
-		"topologies: {a: {strategy: epmd, hosts: 'shop@db1:9100'}}":     "a name has no port",
+		"topologies: {a: {strategy: epmd, hosts: 'shop@db1:9100'}}":     "a node name can't include a port",
 		"topologies: {a: {strategy: epmd, hosts: '10.0.0.1;10.0.0.2'}}": "can't contain ;",
 	} {
 		_, err := parse(text)

@@ -87,7 +87,7 @@ func parseYAML(text string, at Origin) (value, error) {
 	d := &document{at: at}
 	switch {
 	case err == nil:
-		return value{}, Errors{{Origin: at, Problem: "more than one YAML document: remove the line ---"}}
+		return value{}, Errors{{Origin: at, Problem: "more than one YAML document: remove the --- line"}}
 	case !errors.Is(err, io.EOF) && withoutAtoms(text) != text:
 		return parseYAML(withoutAtoms(text), at)
 	case !errors.Is(err, io.EOF):
@@ -163,7 +163,7 @@ func (d *document) mapping(v *value, n *yaml.Node, depth int) {
 		case p.null && p.text == "":
 			words = append(words, p.name)
 		case key.Kind != yaml.ScalarNode:
-			d.errs.add(p.at, "", "a key must be a word")
+			d.errs.add(p.at, "", "a key must be a plain string")
 		case key.Tag == "!!merge":
 			d.errs.add(p.at, "", "merge keys (<<) are not supported: write the keys out, or use an alias (*) for a whole value")
 		case lines[p.name] > 0:

@@ -169,7 +169,7 @@ func (f *serveFlags) detach(ctx context.Context, a *cli.App, port int) error {
 		}
 		select {
 		case err := <-ended:
-			failed = cmp.Or(err, errors.New("epmd has ended"))
+			failed = cmp.Or(err, errors.New("epmd has exited"))
 		case <-ctx.Done():
 			return errors.Join(ctx.Err(), cmd.Process.Kill())
 		case <-time.After(startPause):

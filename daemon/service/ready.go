@@ -54,7 +54,7 @@ func (r *readiness) check() error {
 	case <-a.done:
 		return a.err
 	case <-r.over:
-		return errors.New("the program ends")
+		return errors.New("the program is shutting down")
 	}
 }
 

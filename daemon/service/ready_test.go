@@ -27,7 +27,7 @@ func TestReadyThatHangs(t *testing.T) {
 		close(r.started)
 		begin := time.Now()
 		for range 3 {
-			require.Regexp(t, `^Options.Ready: it has not returned after 5s, and waits at .*TestReadyThatHangs.*_test.go:\d+$`,
+			require.Regexp(t, `^Options.Ready: it has not returned after 5s, and is blocked at .*TestReadyThatHangs.*_test.go:\d+$`,
 				r.check())
 		}
 		require.Equal(t, 5*time.Second, time.Since(begin))

@@ -84,5 +84,5 @@ func leaveError(err error, limit time.Duration) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("leave the cluster: %w: processes or connections did not end within %v", err, limit)
+	return fmt.Errorf("leave the cluster: %w: processes or connections did not stop within %v", err, limit)
 }

@@ -126,8 +126,8 @@ func (s *session) failIO(err error, hangup string) {
 	case plain:
 		s.fail(ErrTLS, err, plainHint)
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		s.fail(ErrTimeout, nil, fmt.Sprintf("no answer for %v: the node is stopped or overloaded, "+
-			"the network drops packets, or another program listens there; gonode doctor finds the cause", s.timeout))
+		s.fail(ErrTimeout, nil, fmt.Sprintf("no response for %v: the node is stopped or overloaded, "+
+			"the network is dropping packets, or another program is using the port; run gonode doctor to find the cause", s.timeout))
 	case errors.Is(err, net.ErrClosed):
 		s.fail(dist.ErrClosed, nil, "")
 	case s.checked && (errors.Is(err, io.EOF) || syserr.Is(err, syscall.ECONNRESET)):
@@ -140,7 +140,7 @@ func (s *session) failIO(err error, hangup string) {
 	}
 }
 
-const plainHint = "this node uses TLS, the peer doesn't: start both nodes with -proto_dist inet_tls, or neither"
+const plainHint = "this node uses TLS, but the peer doesn't: start both nodes with -proto_dist inet_tls, or neither"
 
 // contextError returns ctx.Err(), together with the cause if there is another one.
 func contextError(ctx context.Context) error {

@@ -96,7 +96,7 @@ func (s *session) receive(step string, hangup string) (packet []byte) {
 		if s.prefix == 2 && (size == 22<<8|3 || size == 21<<8|3) {
 			return &Error{
 				Kind: ErrTLS,
-				Hint: "the peer uses TLS, this node doesn't: start both nodes with -proto_dist inet_tls, or neither",
+				Hint: "the peer uses TLS, but this node doesn't: start both nodes with -proto_dist inet_tls, or neither",
 			}
 		}
 		if size == 0 || size > maxPacket {

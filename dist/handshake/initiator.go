@@ -54,8 +54,8 @@ func (i *Initiator) Handshake(ctx context.Context, conn net.Conn) (dist.Result, 
 	return s.end(self, peer)
 }
 
-const dialHint = "it is not an Erlang node, uses TLS or is shutting down, or a proxy answers for it; " +
-	"gonode doctor finds the cause"
+const dialHint = "it is not an Erlang node, uses TLS or is shutting down, or is behind a proxy; " +
+	"run gonode doctor to find the cause"
 
 // wantsName reports whether this node asks the peer for a name.
 func (i *Initiator) wantsName() bool { return i.Self.Flags.Has(dist.FlagNameMe) }
@@ -114,7 +114,7 @@ func (i *Initiator) answerAlive(s *session) {
 	}
 	s.send(step, appendStatus(nil, statusFalse), "")
 	s.fail(ErrAlive, nil, "if another node is called "+string(i.Self.Name)+", choose another name; "+
-		"otherwise the peer has not noticed yet that an old connection has ended, so try again")
+		"otherwise the peer has not yet noticed that an old connection was closed, so try again")
 }
 
 // readChallenge reads the peer's name, flags and challenge.

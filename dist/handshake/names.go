@@ -14,7 +14,7 @@ import (
 // misnamed fails because the node that answers has another name than the dialed one.
 func (s *session) misnamed(dialed, own gen.Atom) {
 	same, hint := compareNames(string(dialed), string(own), s.isLocal())
-	s.fail(ErrName, fmt.Errorf("the node calls itself %s", printable(own)), hint)
+	s.fail(ErrName, fmt.Errorf("the node identifies itself as %s", printable(own)), hint)
 	s.err.Other, s.err.Same = string(own), same
 }
 
@@ -37,8 +37,8 @@ func compareNames(dialed, own string, isLocal bool) (same bool, hint string) {
 	}
 	switch {
 	case err != nil || ownAlive != alive:
-		return false, "another node listens there: correct the name or the port. " +
-			"If epmd gave the port, it may be an old one: restart the node"
+		return false, "another node is listening on that port: correct the name or the port. " +
+			"If the port came from epmd, it may be stale: restart the node"
 	case isLoopback(ownHost) && !isLocal:
 		return false, "other hosts can't use that name: start the node with " + flag + dialed
 	case isAddress(host) && isAddress(ownHost) && !isLoopback(host):

@@ -22,9 +22,9 @@ func TestCompareNames(t *testing.T) {
 		{"shop@10.0.0.1", "shop@127.0.0.1", false, false, "other hosts can't use that name: start the node with -name shop@10.0.0.1"},
 		{"shop@db1.test", "shop@localhost", false, false, "other hosts can't use that name"},
 		{"shop@10.0.9.9", "shop@10.0.0.1", false, true, "a headless service in Kubernetes"},
-		{"shop@10.0.0.1", "billing@10.0.0.1", false, false, "another node listens there"},
-		{"shop@10.0.0.1", "shop", false, false, "another node listens there"},
-		{"shop@10.0.0.1", "\x1b[2J", false, false, "another node listens there"},
+		{"shop@10.0.0.1", "billing@10.0.0.1", false, false, "another node is listening on that port"},
+		{"shop@10.0.0.1", "shop", false, false, "another node is listening on that port"},
+		{"shop@10.0.0.1", "\x1b[2J", false, false, "another node is listening on that port"},
 	} {
 		same, hint := compareNames(c.dialed, c.own, c.isLocal)
 		require.Equal(t, c.same, same, "%s %s", c.dialed, c.own)

@@ -199,7 +199,7 @@ func TestOptFile(t *testing.T) {
 	for _, row := range []struct{ text, problem string }{
 		{`[{server, [`, "syntax error"},
 		{"[{server, [{certfile, \"a\"},\n {verify, verify_peer} {depth, 1}]}].", `ssl_dist.conf: line 2: syntax error: unexpected "{", expected , or ]`},
-		{"[{server, [{certfile,\n filename:join(\"a\", \"b\")}]}].", "line 2: syntax error: a function isn't called here; write its result instead of filename:..."},
+		{"[{server, [{certfile,\n filename:join(\"a\", \"b\")}]}].", "line 2: syntax error: function calls are not evaluated here; write its result instead of filename:..."},
 		{"[{server, []},\n % {verify, x}\n {client, [\n{verify, yes}]}].", "line 4: client option verify: want verify_peer or verify_none"},
 		{`[{client, [{customize_hostname_check, [{match_fun, fun a:b/2}]}]}]`, "want [{match_fun, public_key:pkix_verify_hostname_match_fun(https)}]"},
 		{`[{client, [{crl_check, true}]}]`, "options not supported: crl_check of client"},

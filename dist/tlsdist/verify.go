@@ -33,7 +33,7 @@ func (r *role) check(state tls.ConnectionState, usage x509.ExtKeyUsage, name str
 	}
 	if len(state.PeerCertificates) == 0 {
 		if r.required {
-			return refuse(errors.New("the peer has none"), "add certfile and keyfile to its client options")
+			return refuse(errors.New("none was sent"), "add certfile and keyfile to its client options")
 		}
 		return nil
 	}

@@ -54,15 +54,15 @@ func TestFormLostList(t *testing.T) {
 		halves(h.cut)
 		h.await("a+b c+d")
 		for _, b := range h.nodes {
-			explains(b, "can't connect to each other since")
+			explains(b, "have been unable to connect to each other since")
 		}
 		kill(former.Cmd.Process.Pid)
 		<-former.Done
 		write(h.nodes)
 		c.Shell(run)
-		apart := "can't connect to each other since"
+		apart := "have been unable to connect to each other since"
 		if on.release == "23" { // the node may know only some of the pairs, and doesn't report the parts then
-			apart = "can't connect to each other"
+			apart = "connect to each other"
 		}
 		explains(h.nodes[0], apart)
 		h.forgetDowns()

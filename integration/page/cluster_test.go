@@ -177,7 +177,7 @@ func TestPage(t *testing.T) {
 	p.until(shows("#changes", "mail1 has gone"))
 	p.click(`#nodes a[href="#mail1%40127.0.0.1"]`)
 	p.until(shows("#details h2", "mail1@127.0.0.1"))
-	p.until(shows("#details", "epmd knows no node of that name"))
+	p.until(shows("#details", "no node is registered under that name"))
 
 	beam.Start(t, nodes["mail1"].Options)
 	nodes["web2"].Eval(t, "erlang:set_cookie('jobs1@127.0.0.1', "+cookie+"), true = net_kernel:connect_node('jobs1@127.0.0.1')")

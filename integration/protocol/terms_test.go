@@ -130,7 +130,7 @@ func TestTermsAtLimits(t *testing.T) {
 		require.NoError(t, g.Call(harness.Context(t), page, depth, &text))
 		require.Equal(t, strings.Repeat("x", depth), text)
 		if c.Release != "23" {
-			require.ErrorContains(t, g.Call(harness.Context(t), page, depth, new(any)), "nested too deep")
+			require.ErrorContains(t, g.Call(harness.Context(t), page, depth, new(any)), "nested too deeply")
 		}
 		require.Equal(t, b.Name(), harness.NodeNames(g))
 		harness.RequireQuiet(t, b)

@@ -77,13 +77,13 @@ func TestTLSFailures(t *testing.T) {
 		}
 
 		failures := []failure{
-			{"the Erlang node doesn't use TLS", "plain", good, "probably doesn't use TLS", "this node uses TLS, the peer doesn't"},
-			{"the Go node doesn't use TLS", "good", "plain", "uses TLS", "the peer uses TLS, this node doesn't"},
+			{"the Erlang node doesn't use TLS", "plain", good, "probably doesn't use TLS", "this node uses TLS, but the peer doesn't"},
+			{"the Go node doesn't use TLS", "good", "plain", "uses TLS", "the peer uses TLS, but this node doesn't"},
 			{"the Erlang node has another authority", "stranger", good, "add that CA", "add that CA"},
 			{"the Go node has another authority", "good", other.Issue("go.pem", names, ip), "may not trust this node's CA", "may not trust this node's CA"},
 			{"the certificate of the Erlang node has expired", "expired", good, "has expired", "has expired"},
 			{"the certificate of the Go node has expired", "good", ca.Issue("old.pem", names, ip, certtest.Expired), "of this node expired", "of this node expired"},
-			{"the Erlang node has other names and no client certificate", "sloppy", good, "valid for db1, db2, not for 127.0.0.1", "the peer has none"},
+			{"the Erlang node has other names and no client certificate", "sloppy", good, "valid for db1, db2, not for 127.0.0.1", "none was sent"},
 			{"the Go node has other names", "good", wrong, connects, "valid for db1, db2, not for 127.0.0.1"},
 			{"the Go node has no certificate", "good", "", "this node has no certificate", "this node has no certificate"},
 			{"the Erlang node can't be a client", "serveronly", good, connects, "serverAuth and clientAuth"},

@@ -116,7 +116,7 @@ func TestRequests(t *testing.T) {
 		)
 		harness.Verify(t, b, harness.AboutGo([]harness.Claim{
 			{"140 MB are too much", refused + `Refused(data, binary:copy(<<"x">>, 140000000), <<"the limit (max_frame) is 134217728">>)`, "true"},
-			{"so is a term with 11,000 levels", refused + nested + `Refused(term, Nested(fun(Inner) -> {Inner} end), <<"nested too deep">>)`, "true"},
+			{"so is a term with 11,000 levels", refused + nested + `Refused(term, Nested(fun(Inner) -> {Inner} end), <<"nested too deeply">>)`, "true"},
 			{"but not text, as a string", nested + "gen_server:call({text, Go}, " + text + ")", "{ok,11000}"},
 			{"and not as bytes", nested + "gen_server:call({data, Go}, " + text + ")", "{ok,11000}"},
 			{"an integer of 65 KiB comes back", "N = 1 bsl (8 * 65 * 1024), {ok, N} =:= gen_server:call({term, Go}, N)", "true"},

@@ -44,7 +44,7 @@ func silent() *App {
 // reported.
 func TestTypedCookie(t *testing.T) {
 	for text, warning := range map[string]string{
-		"monster": "", "two words": "", "monster ": "a space at the end", "monster # ours": "a comment", "$(COOKIE)": "nothing has replaced", "monster\n": "a line feed at the end", `"monster"`: "quotes around it",
+		"monster": "", "two words": "", "monster ": "a trailing space", "monster # ours": "a comment", "$(COOKIE)": "was not replaced", "monster\n": "a trailing newline", `"monster"`: "quotes around it",
 		"'monster'": "quotes around it", `"`: "",
 	} {
 		var said bytes.Buffer

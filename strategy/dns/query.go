@@ -19,7 +19,7 @@ import (
 type question dnsmessage.Question
 
 var (
-	errTruncated = errors.New("the answer is truncated")
+	errTruncated = errors.New("the response is truncated")
 	errMalformed = errors.New("server misbehaving: it rejected the query as malformed or unsupported")
 )
 
@@ -111,7 +111,7 @@ func (q question) pack(id uint16, extended bool) ([]byte, error) {
 	return m.Pack()
 }
 
-var errUnrelated = errors.New("the message is not the answer")
+var errUnrelated = errors.New("the response does not match the query")
 
 // noRecordsError means that a name exists, but has no records of the requested type.
 type noRecordsError struct {

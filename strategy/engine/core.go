@@ -450,7 +450,7 @@ func (c *core) pruneAll(now time.Time, o *orders) {
 			reason = "prune is " + c.prune.String()
 			o.wakeAt(at)
 		case !t.hidden && c.members() <= c.minMembers:
-			reason = fmt.Sprintf("there must be %d members", c.minMembers)
+			reason = fmt.Sprintf("at least %d members are required", c.minMembers)
 		default:
 			t.disconnecting, t.pruned = true, true
 			o.disconnect = append(o.disconnect, t.name)

@@ -100,7 +100,7 @@ func (s *SourceStatus) cluster() string {
 	case f.Disturbed != "":
 		return fmt.Sprintf("%d Erlang nodes in %d clusters: %s", f.Members, f.Clusters, f.Disturbed)
 	case f.Reason != "":
-		return fmt.Sprintf("%d Erlang nodes in %d clusters, which stay apart: %s", f.Members, f.Clusters, f.Reason)
+		return fmt.Sprintf("%d Erlang nodes in %d clusters, which can't be joined: %s", f.Members, f.Clusters, f.Reason)
 	case f.Partition != nil:
 		return fmt.Sprintf("%d Erlang nodes in %d clusters, which can't reach each other", f.Members, f.Clusters)
 	case f.Clusters > 1:

@@ -115,7 +115,7 @@ func (e Explanation) String() string {
 			listed = "as " + w.Listed
 		}
 		if w.Missing {
-			missing = "missing from its last answer"
+			missing = "missing from its latest result"
 		}
 		line("wanted by "+w.Source, w.Origin, listed, missing)
 	}
@@ -181,9 +181,9 @@ func (c *core) describe(t *target, now time.Time) (State, string) {
 	case t.dialing:
 		return StateDialing, "it is being dialed" + tried
 	case t.own == c.self:
-		return "", "it is this node, which calls itself " + t.own
+		return "", "it is this node, whose name is " + t.own
 	case t.own != "":
-		return "", "the node calls itself " + t.own + ", so use that name instead"
+		return "", "the node identifies itself as " + t.own + ", so use that name instead"
 	case len(t.wants) == 0:
 		return "", "it is not connected, and no strategy finds it any more"
 	case !t.mayDial():
@@ -191,7 +191,7 @@ func (c *core) describe(t *target, now time.Time) (State, string) {
 	case leaving.After(now) && !leaving.Before(t.next):
 		why := "only other members still report it"
 		if t.configured() {
-			why = "it went down and is missing from the last answer of its strategy"
+			why = "it went down and is missing from the latest result of its strategy"
 		}
 		return StateLeaving, fmt.Sprintf("%s, so it is not dialed for another %v", why, leaving.Sub(now).Round(time.Second))
 	case t.next.After(now):

@@ -93,7 +93,7 @@ func TestRealEPMD(t *testing.T) {
 	require.NoError(t, <-done)
 	set := r.Next()
 	refused := func() bool {
-		return set.Partial != nil && strings.Contains(set.Partial.Error(), "no epmd listens there")
+		return set.Partial != nil && strings.Contains(set.Partial.Error(), "epmd is not listening")
 	}
 	for !refused() { // it may first close a connection
 		set = r.Next()

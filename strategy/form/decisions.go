@@ -60,7 +60,7 @@ func (r *Rules) noticeLink(n, m *node, now time.Time) {
 			if f.reason == "" || f.disturbed != "" {
 				continue
 			}
-			f.disturbed = fmt.Sprintf("something else connects nodes although %s and %s can't connect to each other, "+
+			f.disturbed = fmt.Sprintf("something else is connecting nodes although %s and %s can't connect to each other, "+
 				"so Erlang disconnects healthy nodes (prevent_overlapping_partitions): remove libcluster or similar libraries from the "+
 				"nodes, or repair that connection", f.a.Name, f.b.Name)
 			r.decisions = append(r.decisions, events.Decision{
@@ -109,7 +109,7 @@ func (r *Rules) report(groups []*group, now time.Time) {
 		}
 		reason := f.reason
 		if reason == Unreachable {
-			reason += fmt.Sprintf("; gonode doctor %s %s finds the cause", a.Name, b.Name)
+			reason += fmt.Sprintf("; run gonode doctor %s %s to find the cause", a.Name, b.Name)
 		}
 		r.decisions = append(r.decisions, events.Decision{
 			Time: now, Kind: KindApart, Node: a.Name, Peer: b.Name, Source: a.Topology, Reason: reason,

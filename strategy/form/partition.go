@@ -23,7 +23,7 @@ func (p *Partition) Has(name string) bool {
 // String returns a one-line description of the partition.
 func (p *Partition) String() string {
 	since := p.Since.UTC().Format("15:04")
-	return fmt.Sprintf("%s can't connect to each other since %s: %s to %s: %s",
+	return fmt.Sprintf("%s have been unable to connect to each other since %s: %s to %s: %s",
 		p.list(), since, p.Tried.Node, p.Tried.Peer, p.Tried.Reason)
 }
 

@@ -194,7 +194,7 @@ func (r *run) warnAlone(silence time.Duration) {
 			came[why] = true
 		}
 	}
-	hint := "check that the other nodes run with the same port and group, and that no firewall drops UDP. " +
+	hint := "check that the other nodes run with the same port and group, and that no firewall is dropping UDP packets. " +
 		"In containers and clouds, which often have no multicast, " + insteadOf
 	switch {
 	case came[DropSecret], came[DropPlain]:

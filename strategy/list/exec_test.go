@@ -61,7 +61,7 @@ func TestExecFailures(t *testing.T) {
 		says   []string
 	}{
 		"exit status": {"echo c@h; echo 'cannot  log\nin' >&2; exit 3", []string{"program sh: exit status 3: cannot log in"}},
-		"silent":      {"exit 3", []string{"exit status 3", "run it by hand"}},
+		"silent":      {"exit 3", []string{"exit status 3", "try running it manually"}},
 		"killed":      {"kill -9 $$", []string{"signal: killed"}},
 		"bad list":    {"echo a@h; echo hello", []string{"program sh: not a list of nodes: line 2", "hello"}},
 		"too much":    {"yes a@h", []string{"more than 1048576 bytes"}},
@@ -128,7 +128,7 @@ func TestLeftover(t *testing.T) {
 	s := shell(`sleep 1000 & echo $! > "$1"; echo a@h`, pid)
 	s.Interval = time.Hour // the next run would overwrite the file
 	set := strategytest.Run(t, s).Next()
-	require.ErrorContains(t, set.Partial, "left a process behind")
+	require.ErrorContains(t, set.Partial, "left behind a process")
 	gone(t, pid)
 }
 

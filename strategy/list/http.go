@@ -149,7 +149,7 @@ func (f *fetcher) get(ctx context.Context) ([]byte, error) {
 		err = wrapped.Err
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = fmt.Errorf("no answer within %v: %w", f.timeout, err)
+		err = fmt.Errorf("no response within %v: %w", f.timeout, err)
 	}
 	return f.body, err
 }

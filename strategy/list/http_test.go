@@ -91,7 +91,7 @@ func TestServerHangs(t *testing.T) {
 	s.Timeout = 200 * time.Millisecond
 	set := strategytest.Run(t, s).Next()
 	require.Empty(t, set.Nodes)
-	require.ErrorContains(t, set.Partial, "no answer within 200ms")
+	require.ErrorContains(t, set.Partial, "no response within 200ms")
 	require.ErrorContains(t, set.Partial, server.URL)
 	require.NotContains(t, set.Partial.Error(), "secret")
 }

@@ -128,7 +128,7 @@ func (d *daemon) explain(ctx context.Context, node string) (answer engine.Explan
 	return answer, d.json(ctx, "/explain/"+url.PathEscape(node), &answer)
 }
 
-var errStranger = cli.WithHint(errors.New("the response is not from gonode run"), "check which program listens there")
+var errStranger = cli.WithHint(errors.New("the response is not from gonode run"), "check which program is listening on that address")
 
 // decode reads an answer in a version up to known.
 func decode(text []byte, maxVersion int, answer any) error {
@@ -174,7 +174,7 @@ func (d *daemon) read(ctx context.Context, path string) ([]byte, error) {
 // syscall.EPIPE, which stands for a closed standard output.
 func closed(err error) error {
 	if syserr.Is(err, io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE) {
-		return cli.WithCode(cli.ExitUnreachable, fmt.Errorf("it closed the connection: %v", err))
+		return cli.WithCode(cli.ExitUnreachable, fmt.Errorf("the server closed the connection: %v", err))
 	}
 	return err
 }
@@ -202,7 +202,7 @@ func (d *daemon) get(ctx context.Context, path string, header http.Header) (*htt
 	defer resp.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, 500))
 	line, _, _ := strings.Cut(strings.TrimSpace(string(text)), "\n")
-	err = fmt.Errorf("it answered %s: %s", resp.Status, line)
+	err = fmt.Errorf("the server returned %s: %s", resp.Status, line)
 	switch resp.StatusCode {
 	case http.StatusNotFound:
 		return nil, errStranger

@@ -57,7 +57,7 @@ func TestAnswers(t *testing.T) {
 		`{"v":2}`:                       "version 2",
 		strings.Repeat(" ", 33<<20):     "longer than",
 		"!" + `{"v":1,"node":"a@h"}`:    "unexpected EOF",
-		"?" + "it is\nnot allowed here": "it answered 403 Forbidden: it is",
+		"?" + "it is\nnot allowed here": "the server returned 403 Forbidden: it is",
 	} {
 		c := serve(t, func(w http.ResponseWriter, _ *http.Request) {
 			if text, ok := strings.CutPrefix(answer, "!"); ok {

@@ -147,7 +147,7 @@ func (f *discoverFlags) find(ctx context.Context, a *cli.App, fs *pflag.FlagSet)
 	// The cookie is only loaded if a strategy asks for it, so the others work without one.
 	ctx = strategy.WithLocal(ctx, strategy.Local{Cookie: sync.OnceValues(func() (string, error) { return f.cookie.Load(a) })})
 	sets, failures := make([]strategy.Set, len(topologies)), make([]error, len(topologies))
-	over := a.Busy("asking %d topologies", len(topologies))
+	over := a.Busy("querying %d topologies", len(topologies))
 	var tasks sync.WaitGroup
 	for i, s := range sources.List() {
 		// ends within f.timeout
@@ -211,7 +211,7 @@ func ask(ctx context.Context, s strategy.Strategy, settle, timeout time.Duration
 			return last, cmp.Or(err, last.Partial)
 		case <-timed.Done():
 			if settle == 0 {
-				return last, fmt.Errorf("no answer within %v: %w", timeout, context.DeadlineExceeded)
+				return last, fmt.Errorf("no response within %v: %w", timeout, context.DeadlineExceeded)
 			}
 			return last, last.Partial
 		}
@@ -275,7 +275,7 @@ func (f *discoverFlags) listenGossip(ctx context.Context, a *cli.App, fs *pflag.
 		}
 	}
 	if ctx.Err() == nil && n < f.count {
-		return cli.WithHint(cli.WithCode(cli.ExitTimeout, fmt.Errorf("%d of %d packets within %v", n, f.count, f.length)),
+		return cli.WithHint(cli.WithCode(cli.ExitTimeout, fmt.Errorf("received %d of %d packets within %v", n, f.count, f.length)),
 			"check that a node is sending to this group and port, and that the network allows multicast")
 	}
 	return nil

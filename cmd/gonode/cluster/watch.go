@@ -180,7 +180,7 @@ const (
 	countTime     = time.Second / 4  // between questions for the members of a node
 )
 
-var errEnded = errors.New("it has ended")
+var errEnded = errors.New("the node has stopped")
 
 // watchDaemon prints the events of a gonode run.
 func (f *watchFlags) watchDaemon(ctx context.Context, a *cli.App, _ []string, c *counter) error {
@@ -242,7 +242,7 @@ func (f *watchFlags) follow(ctx context.Context, a *cli.App, d *daemon, c *count
 			return d.failed(ctx, ctx, answerTime, err)
 		case !away:
 			away = true
-			a.Notef("ask %s: %v; connecting again", d, err)
+			a.Notef("ask %s: %v; reconnecting", d, err)
 		}
 		if !pace.Sleep(ctx, reconnectTime) {
 			return nil

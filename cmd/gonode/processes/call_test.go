@@ -52,7 +52,7 @@ func TestList(t *testing.T) {
 		{function{}, "erl", "[1, % one\r\n 2].\r\n", []any{int64(1), int64(2)}},
 		{function{}, "erl", "[Shop.Jobs, a: 1]", []any{gen.Atom("Elixir.Shop.Jobs"), etf.Tuple{gen.Atom("a"), int64(1)}}},
 		{function{}, "erl", "[:a, 'b c', \"d\"]", []any{gen.Atom("a"), etf.List{int64('b'), int64(' '), int64('c')}, []byte("d")}},
-		{function{}, "erl", "[Shop]", "ARGS is not a valid term: etf: syntax error at byte 1: Shop is a variable; write 'Shop' for an atom, 'Elixir.Shop' for a module of Elixir"},
+		{function{}, "erl", "[Shop]", "ARGS is not a valid term: etf: syntax error at byte 1: Shop is a variable; write 'Shop' for an atom, 'Elixir.Shop' for an Elixir module"},
 		{elixir, "erl", "[Shop]", []any{gen.Atom("Elixir.Shop")}},
 		{function{}, "erl", `"abc"`, "ARGS is not a list"},
 		{function{}, "json", `"abc"`, "ARGS is not a list"},
@@ -71,5 +71,5 @@ func TestList(t *testing.T) {
 	_, err := readText(&cli.App{Stdin: strings.NewReader(" \n")}, "-")
 	require.EqualError(t, err, "standard input: the input is empty")
 	_, err = readText(&cli.App{Stdin: strings.NewReader("[\n\"\xfc\"]")}, "-")
-	require.EqualError(t, err, "standard input: line 2: the text is not UTF-8: save the file in this encoding")
+	require.EqualError(t, err, "standard input: line 2: the text is not UTF-8: save the file as UTF-8")
 }

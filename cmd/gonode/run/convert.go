@@ -66,7 +66,7 @@ func (c *converter) convert(topologies []elixir.Topology) string {
 		switch {
 		case !c.topology(t):
 		case isConverted[c.name]:
-			c.notef("another topology %s: it is a comment in the output, so choose one of them", c.name)
+			c.notef("duplicate topology %s is commented out in the output: keep only one of them", c.name)
 			for line := range strings.Lines(c.out.String()) {
 				all.WriteString("  # " + strings.TrimPrefix(line, "  "))
 			}
@@ -126,7 +126,7 @@ func (c *converter) topology(t elixir.Topology) bool {
 		return c.leaveOut(cmp.Or(oneLine(options.Source), "no strategy"), "its strategy is not in this file")
 	}
 	if module.Text == "" {
-		return c.leaveOut(oneLine(module.Source), "only Elixir knows its strategy, "+shown(module, false))
+		return c.leaveOut(oneLine(module.Source), "its strategy is computed at run time: "+shown(module, false))
 	}
 	var err error
 	if c.strategy, err = config.FindStrategy(c.Strategies, module.Text); err != nil {
@@ -134,10 +134,10 @@ func (c *converter) topology(t elixir.Topology) bool {
 	}
 	switch {
 	case t.Name == "":
-		c.notef("the name of this topology is unknown, so it is called %s: remove it if it doesn't run with the others",
+		c.notef("the name of this topology is unknown, so it is named %s: remove it if it isn't used together with the others",
 			c.name)
 	case t.Name != c.name && t.Library == elixir.Libcluster:
-		c.notef("topology %s is called %s in the output: names are unique, have up to 64 ASCII letters, digits, - and _, "+
+		c.notef("topology %s is named %s in the output: names must be unique and have at most 64 ASCII letters, digits, - and _, "+
 			"and mesh is reserved", oneLine(t.Name), c.name)
 	}
 	fmt.Fprintf(&c.out, "  %s:\n", output.YAMLString(c.name))
@@ -150,7 +150,7 @@ func (c *converter) topology(t elixir.Topology) bool {
 		if key, value, ok := item.Pair(); ok {
 			c.option(oneLine(key), value)
 		} else {
-			c.notef("topologies.%s: write the options that only Elixir knows: %s", c.name, shown(item, true))
+			c.notef("topologies.%s: fill in the options that are computed at run time: %s", c.name, shown(item, true))
 			fmt.Fprintf(&c.out, "    # options: %s\n", oneLine(item.Source))
 		}
 	}
@@ -194,7 +194,7 @@ func (c *converter) option(key string, value elixir.Value) {
 	case isKnown && c.isSet[option]: // in a keyword list, the first value counts
 	case !isKnown:
 		isSecret := config.IsSecret(c.Strategies, c.strategy, key)
-		c.notef("topologies.%s.%s: only Elixir knows %s: write its value", c.name, option, shown(value, isSecret))
+		c.notef("topologies.%s.%s: %s is computed at run time: fill in its value", c.name, option, shown(value, isSecret))
 		fmt.Fprintf(&c.out, "    # %s: %s\n", option, oneLine(value.Source))
 	default:
 		if converted := config.FromLibcluster(key, value.Text); value.Text != "" && converted != value.Text {
@@ -208,7 +208,7 @@ func (c *converter) option(key string, value elixir.Value) {
 // write writes an option, and says so if its value is only the default for an environment variable.
 func (c *converter) write(option, text string, value elixir.Value) {
 	if env := oneLine(envOf(value)); env != "" {
-		c.notef("topologies.%s.%s: this is the default: change it if your Elixir nodes set %s", c.name, option, env)
+		c.notef("topologies.%s.%s: using the default value: change it if your Elixir nodes set %s", c.name, option, env)
 		text += " # unless " + env + " is set"
 	}
 	fmt.Fprintf(&c.out, "    %s: %s\n", option, text)

@@ -100,7 +100,7 @@ func (c *converter) recordTypes(settings elixir.Value) [][]elixir.Value {
 		all = append(all, srv)
 	}
 	if isSet && (all == nil || has[""]) {
-		c.notef("topologies.%s: only Elixir knows the record types %s: check type", c.name, shown(types, false))
+		c.notef("topologies.%s: the record types %s are computed at run time: check the type option", c.name, shown(types, false))
 	}
 	if all == nil {
 		return [][]elixir.Value{nil}
@@ -203,7 +203,7 @@ func (c *converter) tlsOptions(ssl elixir.Value) []elixir.Value {
 	for _, item := range flatten(ssl) {
 		switch key, value, ok := item.Pair(); {
 		case !ok:
-			c.notef("topologies.%s.ssl: check it against the TLS options that only Elixir knows: %s", c.name, shown(item, true))
+			c.notef("topologies.%s.ssl: check it against the TLS options that are computed at run time: %s", c.name, shown(item, true))
 		case key == "verify" && value.Is("verify_none"):
 			mode = stringValue("require")
 		case key == "verify" && value.Is("verify_peer"):

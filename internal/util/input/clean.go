@@ -65,18 +65,18 @@ func Template(s string) string { return strings.Trim(templates().FindString(s), 
 // Leftover names something in a value that its author surely didn't mean, or returns "". Clean removes the last ones.
 // The text contains nothing of the value, which may be secret.
 var Leftover = Explain(
-	`(?i)^(?:export\s+)?\w*cookie\w*\s*=|^-setcookie\s`, "the name of the setting before it, which is part of it: "+
-		"leave only the value",
+	`(?i)^(?:export\s+)?\w*cookie\w*\s*=|^-setcookie\s`, "the name of the setting as part of the value: "+
+		"remove the name",
 	`[“”„‘’]`, "a curly quotation mark: type a straight one",
 	`[\x{a0}\x{202f}]`, "a no-break space: type an ordinary one",
 	`\p{Cf}`, "an invisible character: type the value again",
-	templatePattern, "an expression that nothing has replaced with its value",
-	commentPattern, "a comment, which is part of it",
-	`\n$`, "a line feed at the end, which is part of it, unlike that of a cookie file",
-	`\s$`, "a space at the end, which is part of it",
-	`^\s`, "a space at the beginning, which is part of it",
+	templatePattern, "an expression that was not replaced with its value",
+	commentPattern, "a comment, which counts as part of the value",
+	`\n$`, "a trailing newline, which counts as part of the value (unlike in a cookie file)",
+	`\s$`, "a trailing space, which counts as part of the value",
+	`^\s`, "a leading space, which counts as part of the value",
 	"^(?:\"[^\"]*\"|'[^']*'|`[^`]*`)$",
-	"quotes around it, which are part of it. Docker keeps quotes in an --env-file: remove them there",
+	"quotes around it, which count as part of the value. Docker keeps quotes in an --env-file: remove them there",
 )
 
 // Explain returns a function that says what is wrong with a text, or returns "". pairs are regular expressions, each

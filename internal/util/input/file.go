@@ -41,7 +41,7 @@ func Decode(data []byte) (string, error) {
 	text := Text(data)
 	if !utf8.ValidString(text) {
 		at := strings.IndexRune(strings.ToValidUTF8(text, "\ufffd"), utf8.RuneError)
-		return "", &LineError{LineAt(text, at), "the text is not UTF-8: save the file in this encoding"}
+		return "", &LineError{LineAt(text, at), "the text is not UTF-8: save the file as UTF-8"}
 	}
 	return text, nil
 }

@@ -46,7 +46,7 @@ func TestDecode(t *testing.T) {
 	require.Empty(t, text)
 
 	_, err = Decode([]byte("a\nb\n# B\xfcro\n"))
-	require.EqualError(t, err, "line 3: the text is not UTF-8: save the file in this encoding")
+	require.EqualError(t, err, "line 3: the text is not UTF-8: save the file as UTF-8")
 	random := []byte{0xff, 0xfe, 0x00, 0xd8, 0x00, 0x01, 0x80}
 	require.Equal(t, random, Key(random), "a key can be any bytes")
 	require.Equal(t, random[:6], Key(random[:6]), "half a surrogate pair is no text")
@@ -160,8 +160,8 @@ func check[T any](t *testing.T, text string, want any, parse func(string) (T, er
 func TestCheckHost(t *testing.T) {
 	for host, want := range map[string]string{
 		"db1": "", "10.0.0.1": "", "::1": "", "2001:db8::1": "", "fe80::1%eth0": "", "büro": "ASCII", "a b": "spaces",
-		"": "the host is missing", "[::1]": "without brackets", "db1:9100": "has no port", `db1"`: `can't contain "`,
-		"${POD_IP}": "nothing has replaced ${POD_IP} with its value", "a;b": "can't contain ;",
+		"": "the host is missing", "[::1]": "without brackets", "db1:9100": "can't include a port", `db1"`: `can't contain "`,
+		"${POD_IP}": "${POD_IP} was not replaced with its value", "a;b": "can't contain ;",
 	} {
 		err := CheckHost(host)
 		if want == "" {

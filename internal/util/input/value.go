@@ -63,7 +63,7 @@ func Quote(s string) string {
 // Raw reads text that can contain everything, such as a term or a secret.
 func Raw(s string) (string, error) {
 	if s == "" {
-		return "", errors.New("want some text")
+		return "", errors.New("want a non-empty string")
 	}
 	return s, nil
 }
@@ -182,16 +182,16 @@ func CheckHost(s string) error {
 	case bad == "":
 		return nil
 	case Template(s) != "":
-		return fmt.Errorf("nothing has replaced %s with its value", Template(s))
+		return fmt.Errorf("%s was not replaced with its value", Template(s))
 	}
 	return fmt.Errorf("a host can't contain %s", bad[len(bad)-1:])
 }
 
 var hostProblem = Explain(
 	`^$`, "the host is missing",
-	`[^!-~]`, "a host can't contain spaces, control characters or letters beyond ASCII",
+	`[^!-~]`, "a host can't contain spaces, control characters or non-ASCII letters",
 	`[][]`, "write an IPv6 address without brackets",
-	`^[^:]*:[^:]*$`, "a name has no port: remove it, or write the address after the name in a list of strategy file: "+
+	`^[^:]*:[^:]*$`, "a node name can't include a port: remove it, or use the file strategy and write the address after the name: "+
 		"app@db1 db1:9100",
 )
 

@@ -30,8 +30,8 @@ var (
 	ErrTimeout = errors.New("timeout")
 
 	errTooLong  = errors.New("it printed more")
-	errLeftover = errors.New("it ended, but left a process behind that holds its output open: " +
-		"let it wait for what it starts, or redirect the output of that")
+	errLeftover = errors.New("it exited, but left behind a process that holds its output open: " +
+		"make it wait for its child processes, or redirect their output")
 )
 
 const (
@@ -103,7 +103,7 @@ func describe(err error, message string) error {
 	case errors.Is(err, exec.ErrNotFound):
 		return fmt.Errorf("%w: install it, or give its full path", err)
 	case exited:
-		return fmt.Errorf("%w and no message: run it by hand", err)
+		return fmt.Errorf("%w with no error message: try running it manually", err)
 	}
 	return err
 }

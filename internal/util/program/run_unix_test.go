@@ -17,7 +17,7 @@ func TestRun(t *testing.T) {
 	for script, want := range map[string]string{
 		"echo x":                            "",
 		"sleep 2 &":                         "", // it may run on
-		"exit 3":                            "exit status 3 and no message: run it by hand",
+		"exit 3":                            "exit status 3 with no error message: try running it manually",
 		"echo 'disk  is'; echo full; false": "exit status 1: disk is full",
 	} {
 		err := sh(script).Run(t.Context())

@@ -63,6 +63,6 @@ func (h handler) derive(method string, f func() slog.Handler) slog.Handler {
 // check prints the first failure. There is no other log.
 func (h handler) check(method string, err error) {
 	if HasFailed(err) && h.state.reported.CompareAndSwap(false, true) {
-		fmt.Fprintf(os.Stderr, "lines of the log are lost: %T.%s: %v\n", h.Handler, method, err)
+		fmt.Fprintf(os.Stderr, "log records are being lost: %T.%s: %v\n", h.Handler, method, err)
 	}
 }

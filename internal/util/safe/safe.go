@@ -72,7 +72,7 @@ type Hang struct {
 
 // Error implements error.
 func (h *Hang) Error() string {
-	return fmt.Sprintf("it has not returned after %v, and waits at %v", h.Limit.Round(time.Millisecond), h.Stack.Origin())
+	return fmt.Sprintf("it has not returned after %v, and is blocked at %v", h.Limit.Round(time.Millisecond), h.Stack.Origin())
 }
 
 // Timeout implements the interface of errors that package net returns when a deadline is exceeded.

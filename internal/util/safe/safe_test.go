@@ -56,7 +56,7 @@ func TestHang(t *testing.T) {
 		defer close(release)
 		begin := time.Now()
 		err := safe.Run(ctx, func() error { <-release; return nil })
-		require.Regexp(t, `^it has not returned after 1m1s, and waits at .*TestHang\S* \S+safe_test.go:\d+$`, err.Error())
+		require.Regexp(t, `^it has not returned after 1m1s, and is blocked at .*TestHang\S* \S+safe_test.go:\d+$`, err.Error())
 		require.Equal(t, time.Minute+safe.Grace, time.Since(begin))
 		require.Equal(t, context.DeadlineExceeded, safe.Run(ctx, func() error { <-ctx.Done(); return ctx.Err() }))
 	})

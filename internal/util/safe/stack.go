@@ -22,7 +22,7 @@ type Frame struct {
 // String returns "main.render /src/main.go:17".
 func (f Frame) String() string {
 	if f.Function == "" {
-		return "an unknown place"
+		return "an unknown location"
 	}
 	return fmt.Sprintf("%s %s:%d", f.Function, f.File, f.Line)
 }

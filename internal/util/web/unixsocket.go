@@ -46,9 +46,9 @@ func ListenUnix(path string) (net.Listener, error) {
 		defer cancel()
 		if c, err := DialUnix(ctx, path); err == nil {
 			c.Close()
-			return nil, errors.New("another process uses the socket")
+			return nil, errors.New("another process is using the socket")
 		} else if !syserr.Is(err, syscall.ECONNREFUSED) {
-			return nil, fmt.Errorf("another process may use the socket: %w", err)
+			return nil, fmt.Errorf("another process may be using the socket: %w", err)
 		}
 	}
 	dir, err := os.MkdirTemp(filepath.Dir(path), ".g")

@@ -63,7 +63,7 @@ type Processes interface {
 // end.
 var ErrStopping = errors.New("this node is shutting down")
 
-var errReplaced = errors.New("replaced by a new connection of the peer")
+var errReplaced = errors.New("replaced by a new connection from the peer")
 
 // Peers manages the connections of a node. Its methods may be called from any goroutine.
 type Peers struct {

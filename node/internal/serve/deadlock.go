@@ -101,7 +101,7 @@ func (r *Registry) BeginCall(ctx context.Context, to *dist.Signal) (done func(),
 		case <-time.After(turnWait):
 		}
 	}
-	return nil, fmt.Errorf("%w (calling_self): the only worker of %[2]s waits for this call; "+
+	return nil, fmt.Errorf("%w (calling_self): the only worker of %[2]s is waiting for this call; "+
 		"call the Go function directly, or serve %[2]s with more workers", gen.ErrNotAllowed, string(name))
 }
 

@@ -19,7 +19,7 @@ func (r *Registry) Describe(name gen.Atom) (etf.Tuple, error) {
 	case s == nil:
 		return nil, fmt.Errorf("there is no service %s%s", string(name), r.suggest(name))
 	case s.methods == nil:
-		return nil, fmt.Errorf("the service %s has only one function, so it doesn't describe it", string(name))
+		return nil, fmt.Errorf("the service %s has a single unnamed function, so it has no description", string(name))
 	}
 	return etf.Tuple{gen.Atom("ok"), s.describe()}, nil
 }

@@ -46,7 +46,7 @@ func newMethodService(r *Registry, name string, methods map[string]Method, opts 
 	for key, value := range methods {
 		m, err := newMethod(key, value)
 		if err == nil && s.methods[gen.Atom(m.name)] != nil {
-			err = fmt.Errorf("there are two functions %s; use pointers for parameters that callers can leave out", m.name)
+			err = fmt.Errorf("there are two functions named %s; use pointers for parameters that callers can leave out", m.name)
 		}
 		if err == nil && s.workers == 1 {
 			err = m.checkSingleWorker()
@@ -108,7 +108,7 @@ func (s *service) streamCall(call ReflectCall, m *method, t *task) (Invocation, 
 	case m.upload != nil:
 		return s.newUploadCall(call, m, st)
 	case st == nil:
-		return nil, Refuse("badarg", "%s returns a stream, so it has no use for a cast", m.name)
+		return nil, Refuse("badarg", "%s returns a stream, so it can't be called with a cast", m.name)
 	}
 	return newDownloadCall(call, st), nil
 }

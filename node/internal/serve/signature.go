@@ -96,7 +96,7 @@ func (m *method) setFunc() (err error) {
 func (m *method) checkSingleWorker() error {
 	switch {
 	case m.isStream:
-		return fmt.Errorf("%s: an iterator runs beside other calls, but Workers(1) forbids that; return a slice", m.name)
+		return fmt.Errorf("%s: an iterator runs concurrently with other calls, but Workers(1) forbids that; return a slice", m.name)
 	case m.Workers > 0:
 		return fmt.Errorf("%s: it can't have workers of its own, because the service has Workers(1)", m.name)
 	}

@@ -42,7 +42,7 @@ func (s *service) newUploadCall(call ReflectCall, m *method, st *stream) (*uploa
 	var err error
 	switch name, _ := data.Atom(); {
 	case name == uploadMarker && st == nil:
-		return nil, Refuse("badarg", "%s: a cast can't open an upload; pass the whole data instead", m.name)
+		return nil, Refuse("badarg", "%s: a cast can't open an upload; pass all the data at once instead", m.name)
 	case name == uploadMarker:
 		f.stream = st
 	case m.upload.isBytes:

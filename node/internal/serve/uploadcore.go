@@ -94,7 +94,7 @@ func (u *uploadCore) receive(m process.Message) bool {
 	large, isCut := m.Body.(dist.TooLarge)
 	switch {
 	case m.Conn != u.conn:
-		u.interrupt(Refuse("badarg", "the items of an upload must come from the node that has opened it"))
+		u.interrupt(Refuse("badarg", "the items of an upload must come from the node that opened it"))
 	case isCut && large.Limit > 0:
 		u.interrupt(Refuse("badarg", "an item of %d bytes is too large: the limit (max_frame) is %d", large.Size, large.Limit))
 	case isCut || !u.lease.fit(message.Size()):
@@ -117,7 +117,7 @@ func (u *uploadCore) parse(in *process.Inbound) (request, error) {
 	case name != "more" && name != eof:
 		return request{}, Refuse("badarg", "an upload only answers more and eof")
 	case in.Conn != u.conn: // the request could overtake items
-		return request{}, Refuse("badarg", "an upload only answers the node that has opened it")
+		return request{}, Refuse("badarg", "an upload only answers the node that opened it")
 	default:
 		return request{Inbound: in, eof: name == eof}, nil
 	}

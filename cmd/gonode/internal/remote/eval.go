@@ -184,7 +184,7 @@ func (t Target) EvalAny(ctx context.Context, text string) (value any, isElixir b
 	var parsed etf.Raw
 	failed := t.From.RPC(ctx, t.Name, "Elixir.Code", "string_to_quoted", &parsed, []byte(text))
 	if errors.Is(failed, node.ErrUndef) && inErlang(text) != text {
-		return nil, false, cli.WithHint(err, "the node has no Elixir. In Erlang, write %s", inErlang(text))
+		return nil, false, cli.WithHint(err, "Elixir is not available on the node. In Erlang, write %s", inErlang(text))
 	}
 	if first, _ := parsed.Head(); failed != nil || first != "ok" {
 		return nil, false, err

@@ -215,7 +215,7 @@ func isLate(timed context.Context, err error) bool {
 }
 
 func tooLate(timeout time.Duration, hint string) error {
-	return cli.WithHint(cli.WithCode(cli.ExitTimeout, fmt.Errorf("no answer within %v", timeout)), "%s", hint)
+	return cli.WithHint(cli.WithCode(cli.ExitTimeout, fmt.Errorf("no response within %v", timeout)), "%s", hint)
 }
 
 // Explain returns the error to report for err, since ctx may have been interrupted, and timed, which is derived from
@@ -227,7 +227,7 @@ func Explain(ctx, timed context.Context, timeout time.Duration, err error) error
 	case errors.Is(ctx.Err(), context.Canceled):
 		return cli.ErrInterrupted
 	case isLate(timed, err):
-		return tooLate(timeout, "the node is overloaded or stopped, or a firewall drops the packets: "+
+		return tooLate(timeout, "the node is overloaded or stopped, or a firewall is dropping packets: "+
 			"run gonode doctor to find the cause, or increase --timeout")
 	}
 	return err
