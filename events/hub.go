@@ -31,7 +31,8 @@ type Hub struct {
 var ErrClosed = errors.New("events: subscription closed")
 
 // Publish queues an event for all subscribers, without waiting for them to read it, and calls their [Notify]
-// functions. It sets the event's Seq, and its Time if that is zero. After Close, Publish does nothing.
+// functions. It sets the event's Seq, and its Time if that is zero. Publish ignores [Synced] and [Skipped] events, and
+// does nothing after Close.
 func (h *Hub) Publish(ev Event) {
 	for _, notify := range h.publish(ev) {
 		notify()
@@ -120,7 +121,7 @@ func (h *Hub) up() []NodeUp {
 
 // Subscribe starts a subscription. The subscriber receives a [NodeUp] for each node that is already up, then
 // [Synced], and then new events as they occur. To end the subscription, cancel ctx, call [Subscription.Close]
-// or break out of a loop over [Subscription.All].
+// or break out of a loop over [Subscription.All]. Each of these discards any unread events.
 func (h *Hub) Subscribe(ctx context.Context, options ...Option) *Subscription {
 	s := &Subscription{hub: h, queue: newQueue(DefaultBuffer)}
 	for _, option := range options {

@@ -18,7 +18,7 @@ const DefaultBuffer = 1024
 
 // Buffer sets the number of events that can be queued for a slow subscriber before some are skipped. The
 // buffer grows beyond n if that is necessary to keep the latest state of each node, which takes up to two
-// events per node.
+// events per node. If n is not positive, the option has no effect.
 func Buffer(n int) Option {
 	return func(s *Subscription) {
 		if n > 0 {

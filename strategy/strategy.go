@@ -93,7 +93,8 @@ func Nodes(origin string, names ...string) []Node {
 }
 
 // Merge combines several lists of nodes into one, sorted by name and without duplicates. Among nodes with the
-// same name, it keeps the first one that has an address, or the first one if none has.
+// same name, it keeps the first one that has an address, or the first one if none has. Nodes whose Basename patterns
+// differ do not count as duplicates.
 func Merge(lists ...[]Node) []Node {
 	all := slices.Concat(lists...)
 	slices.SortStableFunc(all, func(a, b Node) int {

@@ -57,7 +57,8 @@ type Strategy struct {
 	Interval time.Duration `config:"interval" default:"5s"`
 
 	// Server is the "host:port" of the DNS server to query. If empty, the servers in /etc/resolv.conf are
-	// used. Timeouts and search domains come from that file in either case.
+	// used. The search domains and the timeout come from that file in either case, but the timeout is limited to 5
+	// seconds.
 	Server string `config:"server" default:"(from resolv.conf)"`
 
 	// EPMDPort is the port of epmd on the discovered hosts. If zero, epmd.DefaultPort is used.

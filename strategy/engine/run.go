@@ -21,10 +21,10 @@ type runner struct {
 // Reconfigure replaces the engine's sources, pruning policy and minimum number of members. It does not block
 // and may be called before Run. It returns [ErrEnded] if Run has stopped.
 //
-// A source with the same name and the same strategy value as before keeps running without interruption. If a
-// source's strategy has changed, the new strategy starts after the old one has returned, and the old nodes
-// are kept until it sends its first result. The nodes of removed sources are no longer wanted, and prune
-// determines whether they are disconnected.
+// A source with the same name and the same strategy value as before keeps running without interruption, provided that
+// the value is comparable: a [strategy.Func] is restarted. If a source's strategy has changed, the new strategy starts
+// after the old one has returned, and the old nodes are kept until it sends its first result. The nodes of removed
+// sources are no longer wanted, and prune determines whether they are disconnected.
 func (e *Engine) Reconfigure(sources []strategy.Source, prune Prune, minMembers int) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -72,7 +72,7 @@ type SourceStatus struct {
 	// suspect result.
 	Nodes   int       `json:"nodes"`
 	Last    time.Time `json:"last_answer,omitzero"` // when the source last sent a result
-	Error   string    `json:"error,omitempty"`      // why the source failed, or why its result is partial or suspect
+	Error   string    `json:"error,omitempty"`      // why the result is missing, partial or suspect
 	Refused string    `json:"refused,omitempty"`    // why nodes in the last result were ignored, or the source's warning
 
 	// Form describes the cluster that the engine is forming from these nodes. It is nil unless the source
@@ -89,11 +89,11 @@ type Explanation struct {
 	Sources []SourceStatus    `json:"sources"` // all sources, since any failed source may be the cause
 	History []events.Decision `json:"history"` // recent decisions about the node, oldest first
 
-	// Apart lists the pairs of nodes, including this node, that cannot connect to each other while the engine
-	// is forming their cluster.
+	// Apart lists the pairs of nodes that cannot connect to each other and that include the explained node. It is set
+	// only if the engine is forming their cluster.
 	Apart []form.Pair `json:"apart,omitempty"`
 
-	// Partition describes the network partition that affects this node, if any.
+	// Partition describes the network partition that affects the explained node, if any.
 	Partition *form.Partition `json:"partition,omitempty"`
 }
 

@@ -8,7 +8,7 @@ import (
 
 // Status describes the cluster formed from the nodes of a topology.
 type Status struct {
-	Members int `json:"members"` // number of Erlang nodes in the topology
+	Members int `json:"members"` // number of Erlang nodes in the topology that are up and not excluded
 	// Clusters is the number of separate groups that the members form. It is 1 if all are connected, directly
 	// or indirectly.
 	Clusters int `json:"clusters"`

@@ -21,8 +21,8 @@ import (
 // itself after the first interval, it sends an empty set. Set.Partial is non-nil while this host cannot send
 // packets.
 //
-// When ctx is done, Run sends a goodbye packet and returns the context's cause. It returns a different error
-// if a field is invalid or the port cannot be used.
+// When ctx is done, Run sends a goodbye packet, unless Self is empty, and returns the context's cause. It returns a
+// different error if a field is invalid or the port cannot be used.
 func (s *Strategy) Run(ctx context.Context, out chan<- strategy.Set) error {
 	n, err := s.open(ctx)
 	if err != nil {

@@ -21,8 +21,8 @@ import (
 )
 
 // HTTP is a strategy that fetches a list of nodes from a URL. It sends If-None-Match and If-Modified-Since
-// headers, so that the server does not have to resend an unchanged list. It follows up to five redirects, and
-// treats any final status other than 200 or 304 as an error.
+// headers, so that the server does not have to resend an unchanged list. It follows up to five redirects, except from
+// https to http, and treats any final status other than 200 or 304 as an error.
 //
 // If a 429 or 503 response has a Retry-After header, the next request is delayed accordingly, by at most one
 // day.

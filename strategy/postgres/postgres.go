@@ -96,7 +96,8 @@ var _ strategy.Strategy = (*Strategy)(nil)
 func (*Strategy) String() string { return "postgres" }
 
 // Check validates the fields without contacting the database. It returns a *[strategy.FieldError] for each
-// invalid field, combined with errors.Join. Run calls Check before it starts.
+// invalid field, combined with errors.Join. If pgx rejects the connection settings or cannot read a certificate file,
+// Check returns an error of another type. Run calls Check before it starts.
 func (s *Strategy) Check() error {
 	var errs []error
 	add := func(field, format string, args ...any) { errs = append(errs, fieldError(field, format, args...)) }
