@@ -220,7 +220,8 @@ type Discovery interface {
 	Sources() []engine.SourceStatus
 
 	// Reconfigure replaces Config.Topologies, Config.Prune and Config.MinMembers. A topology with the same
-	// name and the same strategy value as before keeps running without interruption.
+	// name and the same strategy value as before keeps running without interruption, provided that the value is
+	// comparable: a [strategy.Func] is restarted.
 	Reconfigure(topologies []strategy.Source, prune engine.Prune, minMembers int) error
 }
 

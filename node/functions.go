@@ -17,8 +17,9 @@ import (
 )
 
 // Export makes fn available to other nodes as module:function. They can call it with rpc or erpc, or spawn a
-// process that runs it, subject to Config.Permissions. Each call runs in its own goroutine. Export returns an
-// error if fn is not a function or is variadic.
+// process that runs it, subject to Config.Permissions. Each call runs in its own goroutine. Export replaces an earlier
+// function with the same name and arity. It returns an error if module or function is empty, or if fn is not a function
+// or is variadic.
 //
 // Arguments are decoded with [etf.Unmarshal] and results are encoded with [etf.Marshal]. If the first
 // parameter is a context.Context, it is canceled when the caller cancels the call, exits or disconnects. If

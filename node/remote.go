@@ -43,7 +43,7 @@ func (n *Node) target(to any) (gen.Atom, dist.Signal, error) {
 // If the process is on a node that is not connected, Send starts connecting but does not wait for the connection. It
 // blocks only while too much data is queued for that node (see Config.SendLimit), until ctx is done. As in Erlang,
 // sending to a process that does not exist is not an error. Send returns an error if ctx is done, if to is not a
-// valid address, or if message cannot be converted to a term.
+// valid address, if message cannot be converted to a term, or if this node is stopping.
 //
 // To send a large binary without copying it, pass it as a string. The sender of the message is the node itself. To
 // send from a particular process, which keeps that process's messages in order, use the Send method of the process or

@@ -17,7 +17,7 @@ import (
 	"gonode/node"
 )
 
-// ErrClosed is returned by [Scope.Join] and [Scope.Pick] after the scope has been closed.
+// ErrClosed is returned by [Scope.Join], and wrapped by the error from [Scope.Pick], after the scope has been closed.
 var ErrClosed = errors.New("the scope of process groups is closed")
 
 // A Scope is a set of process groups that is shared between nodes. Its methods are safe for concurrent use.

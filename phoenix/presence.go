@@ -14,9 +14,9 @@ import (
 	"gonode/node"
 )
 
-// Presence represents an application's Phoenix.Presence. Its methods are safe for concurrent use, and are carried out
-// on one of the connected nodes. If no connected node runs the Presence, Track waits for one, and the other methods
-// return an error that wraps [ErrNoNodes].
+// Presence represents an application's Phoenix.Presence. Its methods are safe for concurrent use, and call the Presence
+// module on one of the connected nodes. If no connected node runs the Presence, Track waits for one, and List returns
+// an error that wraps [ErrNoNodes].
 type Presence struct {
 	app    *App
 	module string

@@ -9,7 +9,8 @@ import (
 	"gonode/etf"
 )
 
-// ErrClosed is the error of a subscription that was closed by Close or by the shutdown of its node.
+// ErrClosed is the error of a subscription that was closed by Close or by the shutdown of its node. The errors from
+// [PubSub.Wait] and [Presence.Track] wrap it if the node shuts down while they wait.
 var ErrClosed = errors.New("phoenix: subscription closed")
 
 // Message is a message that was broadcast to a topic.

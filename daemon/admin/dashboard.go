@@ -27,7 +27,8 @@ const Version = dashboard.Version
 //	Problems    what is wrong with the cluster, the worst first
 //	Checked     a sentence that lists what was checked
 //	NotChecked  a sentence that lists what could not be checked; empty if there is nothing
-//	Changes     nodes that have started or gone and problems that have ended, the latest first
+//	Changes     nodes that have started or left, the latest first
+//	Resolved    problems that have ended, the latest first
 //	Asked       when the nodes were last queried
 type Members = dashboard.Members
 
@@ -41,7 +42,7 @@ const (
 // Member is a node that is up, or that a topology names. Its fields are:
 //
 //	Node          the name of the node
-//	Status        up, dialing, waiting or leaving
+//	Status        up, dialing, waiting, leaving or absent
 //	Kind          KindSelf, KindVisible or KindHidden; empty if it is not up
 //	Address       the remote address of the connection, or the address to connect to
 //	Release       its OTP release

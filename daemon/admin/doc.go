@@ -15,7 +15,7 @@
 // The "v" field is the version of the JSON format. Adding fields doesn't change it.
 //
 // A gap is a pair of node groups that aren't connected to each other, even though this node is connected to both. Gaps
-// are updated together with the round-trip times, and exclude nodes that came up in the last 10 seconds.
+// are found by querying the nodes periodically, and exclude nodes that came up in the last 10 seconds.
 //
 // # Events
 //

@@ -32,7 +32,7 @@ type Config struct {
 	UserSocket string
 
 	// PingInterval is the interval at which the round-trip time to each member is measured. If zero, it is 15 seconds. If
-	// negative, nothing is measured.
+	// negative, the Server neither measures round-trip times nor queries the other nodes for their load and problems.
 	PingInterval time.Duration
 
 	// NoTrace turns off the counting of the errors that Erlang nodes log, which uses a trace session on each node with OTP
@@ -95,8 +95,9 @@ type Server struct {
 	nodeProblems []nodeProblem
 }
 
-// New returns a Server for n. It can be used as an http.Handler without Start, but then it doesn't measure round-trip
-// times.
+// New returns a Server for n. It can be used as an http.Handler without Start, but then it neither measures round-trip
+// times nor queries the other nodes for their load and problems. New panics if a collector in Config.Metrics cannot be
+// registered.
 func New(n *node.Node, cfg Config) *Server {
 	cfg.PingInterval = cmp.Or(cfg.PingInterval, DefaultPingInterval)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
@@ -192,7 +193,8 @@ func (s *Server) start() error {
 	return nil
 }
 
-// Addrs returns the addresses on which the Server listens, in the order of Config.Listen. Before Start there are none.
+// Addrs returns the addresses on which the Server listens, in the order of Config.Listen, followed by
+// Config.UserSocket. Before Start there are none.
 func (s *Server) Addrs() []net.Addr {
 	s.mu.Lock()
 	defer s.mu.Unlock()

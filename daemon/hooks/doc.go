@@ -29,10 +29,10 @@
 //	GONODE_EVENT_MEMBERS        the number of nodes that are up
 //
 // The program also inherits the environment of this process, except variables that may hold secrets (GONODE_COOKIE,
-// GONODE_HOOK, GONODE_OPTION and GONODE_SET) and those that systemd sets for this process only. It runs in its own
-// process group, which is killed after Hook.Timeout.
+// GONODE_HOOK, GONODE_OPTION, GONODE_SET and GONODE_APP_*) and those that systemd sets for this process only. It runs
+// in its own process group, which is killed after Hook.Timeout.
 //
 // A webhook receives the same JSON in a POST request. Requests that fail with a network error or with status 408, 429
 // or 5xx are retried with backoff. If the hook has a secret, the Gonode-Signature-256 header contains "sha256="
-// followed by the hex-encoded HMAC of the body.
+// followed by the hex-encoded HMAC-SHA256 of the body.
 package hooks

@@ -124,8 +124,8 @@ func delivery(body []byte) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// Sign returns the value of the Gonode-Signature-256 header for body: "sha256=" followed by the hex-encoded HMAC.
-// Receivers should compare signatures with hmac.Equal.
+// Sign returns the value of the Gonode-Signature-256 header for body: "sha256=" followed by the hex-encoded HMAC-SHA256
+// of body. Receivers should compare signatures with hmac.Equal.
 func Sign(key, body []byte) string {
 	mac := hmac.New(sha256.New, key)
 	mac.Write(body)

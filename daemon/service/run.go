@@ -35,7 +35,7 @@ import (
 type Program struct {
 	Configure func(*node.Config)                            // changes the configuration before the node starts
 	Start     func(ctx context.Context, n *node.Node) error // called after the node has started
-	Stop      func(ctx context.Context) error               // called after the calls under way are finished
+	Stop      func(ctx context.Context) error               // called after the calls in progress have finished
 	Ready     func() error                                  // checked by /readyz
 	Metrics   []prometheus.Collector                        // added to /metrics
 	Log       func(*slog.Logger)                            // gets the configured logger before Configure is called
