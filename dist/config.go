@@ -18,8 +18,9 @@ type Config struct {
 	// SendLimit is the number of queued bytes at which Send starts to block, like OTP's +zdbbl. The default is 1 MiB.
 	SendLimit int
 
-	// MaxFrame is the maximum size of a received frame or fragmented message in bytes (default 128 MiB). Memory is
-	// allocated as the data arrives, not when the length is announced.
+	// MaxFrame is the maximum size of a received frame or fragmented message in bytes (default 128 MiB). A larger frame
+	// closes the connection, and a larger fragmented message is replaced by a [TooLarge]. Memory is allocated as the
+	// data arrives, not when the length is announced.
 	MaxFrame int
 
 	// TickTime is how long the peer may be silent, like OTP's net_ticktime. The default is 60 seconds, and both nodes

@@ -12,8 +12,8 @@ import (
 	"ergo.services/ergo/gen"
 )
 
-// Conn is a connection to another node after the handshake. Create it with NewConn, then call Serve. All other methods
-// may be called from any goroutine, including the handler of Serve.
+// Conn is a connection to another node after the handshake. Create it with NewConn, then call Serve. Only the handler
+// of Serve may call Go and Inline. The other methods may be called from any goroutine, including that handler.
 //
 // Signals from one process to another arrive in the order in which they were sent. Large messages are sent in
 // fragments, so that small signals from other processes can overtake them.
@@ -200,10 +200,10 @@ func (c *Conn) send(s *Signal, w waiter) error {
 }
 
 // Close starts a graceful shutdown and returns immediately. The Conn spends up to three seconds writing the queued
-// signals and letting the peer read them. New signals are rejected, and received signals are discarded. Serve and
-// later calls return cause, or ErrDisconnect if cause is nil. If cause is a *ConnError, its Reason is used; otherwise
-// the reason is disconnect. Only the first cause is recorded. Close may be called before Serve, in which case Serve
-// writes the queued signals.
+// signals and letting the peer read them. New signals are rejected, and received signals are discarded. The errors from
+// Serve and later calls wrap cause, or ErrDisconnect if cause is nil. If cause is a *ConnError, its Reason is used;
+// otherwise the reason is disconnect. Only the first cause is recorded. Close may be called before Serve, in which case
+// Serve writes the queued signals.
 func (c *Conn) Close(cause error) {
 	c.mu.Lock()
 	if c.phase() != phaseOpen {

@@ -10,7 +10,8 @@
 // peer that violates the protocol is disconnected.
 //
 // Lengths announced by the peer are checked against the limits in Config before memory is allocated. The send queue
-// is also bounded: when it is full, Send blocks and Post closes the connection.
+// is also bounded: when it is full, Send blocks. Post does not block, and closes the connection if the queue exceeds a
+// much higher limit.
 //
 // The caller is responsible for tracking links and monitors, and for deciding which nodes to connect to.
 //

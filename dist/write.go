@@ -372,7 +372,7 @@ func (q *queue) appendHeader(dst []byte, kind frameKind, atoms []headerRef, size
 // meantime don't wait long.
 const maxWrite = 512 << 10
 
-// take removes the next data from the queue. It is valid and counts as pending until written is called.
+// take removes the next data from the queue. It is valid and counts as pending until release is called.
 func (q *queue) take() net.Buffers {
 	batch := q.batch[:0]
 	q.frames, q.spare = q.spare[:0], q.frames

@@ -37,8 +37,9 @@ var loopback = []string{"127.0.0.1", "::1"}
 var everywhere = []string{"0.0.0.0", "::"}
 
 // Listen returns listeners for a Server. They listen on the same port on each of the given IP addresses, and on
-// 127.0.0.1 and ::1. If port is 0, a free port is chosen. To listen on all addresses, as epmd does by default, pass
-// 0.0.0.0 and ::.
+// 127.0.0.1 and ::1. Loopback and wildcard addresses that the host does not support, such as ::1 without IPv6, are
+// skipped. If port is 0, a free port is chosen. Pass 0.0.0.0 and :: to listen on all addresses, as epmd does by
+// default.
 func Listen(ctx context.Context, addresses []string, port int) ([]net.Listener, error) {
 	return listen(ctx, new(net.ListenConfig).Listen, addresses, port)
 }

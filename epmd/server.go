@@ -47,8 +47,9 @@ const minCreation = 4
 // acceptPause is the pause after accepting a connection failed, usually because there are no more file descriptors.
 const acceptPause = 100 * time.Millisecond
 
-// Serve accepts connections until ctx is done or the server is killed, and then returns nil. If a listener fails,
-// Serve returns that error. It closes the listeners and all connections before returning.
+// Serve accepts connections until ctx is done or the server is killed, and then returns nil. If a listener is closed,
+// Serve returns the error from its Accept method; after other errors, it keeps accepting connections. It closes the
+// listeners and all connections before returning.
 func (s *Server) Serve(ctx context.Context, listeners ...net.Listener) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()

@@ -20,7 +20,7 @@ func (e *DecodeError) Error() string {
 type ValueError struct {
 	Path string // the part of the value that failed, such as users[3].age; empty for the value itself
 	What string // description
-	Err  error  // the error returned by a Marshaler or Unmarshaler, or nil
+	Err  error  // the cause, such as the error from a Marshaler or Unmarshaler; may be nil
 }
 
 // Error implements error.
@@ -35,7 +35,7 @@ func (e *ValueError) Error() string {
 	return "etf: " + e.Path + ": " + s
 }
 
-// Unwrap returns the error from a Marshaler or Unmarshaler, if any.
+// Unwrap returns Err.
 func (e *ValueError) Unwrap() error { return e.Err }
 
 func valueErrorf(format string, args ...any) *ValueError {

@@ -61,7 +61,8 @@ import (
 //	required    makes decoding fail if the key is missing; the value may be nil
 //	strict      makes decoding fail if the field's value has an unknown key; see DisallowUnknownFields
 //
-// All options except keyword also apply to the values inside pointers, slices, maps, and types such as sql.NullTime.
+// The options that convert values, except keyword, also apply to the values inside pointers, slices, maps, and types
+// such as sql.NullTime.
 //
 // Fields with the tag "-" are ignored. The fields of an embedded struct are treated as fields of the outer struct.
 // The outer struct's own fields take precedence, even if they are ignored. It is an error for two embedded fields to
@@ -72,8 +73,8 @@ import (
 //	_ struct{} `etf:"tuple"`               {Value, ...}, the fields in order
 //	_ struct{} `etf:"tuple=user"`          {user, Value, ...}, an Erlang record
 //
-// Functions, channels, complex numbers, structs without exported fields and cyclic values cannot be encoded. Neither
-// can a struct whose methods, such as MarshalJSON or Value, reveal that part of its value is held in unexported
+// Functions, channels, complex numbers, structs whose fields are all unexported, and cyclic values cannot be encoded.
+// Neither can a struct whose methods, such as MarshalJSON or Value, reveal that part of its value is held in unexported
 // fields. In these cases, Marshal returns a *ValueError with the path to the offending value.
 func Marshal(v any) ([]byte, error) {
 	buf := marshalBuffers.Get().(*[]byte)

@@ -11,7 +11,9 @@ import (
 
 // Plain converts a term to the Go types that encoding/json uses, so that it can be written as JSON:
 //
-//	binary, Date, Time, DateTime, Decimal  string; []byte if the binary is not text
+//	binary                                 string; []byte if it is not text
+//	Date, Time, NaiveDateTime, DateTime    string
+//	Decimal                                string
 //	true, false; nil, undefined, null      bool; nil
 //	integer, float                         int64, *big.Int; float64
 //	list, MapSet                           []any

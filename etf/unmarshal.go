@@ -43,7 +43,7 @@ import (
 // Struct fields match keys that are atoms, binaries or charlists. A field whose key is missing keeps its value,
 // unless it has the required option. Keys that match no field are ignored, unless a field has the rest option; see
 // also [DisallowUnknownFields]. If a keyword list repeats a key, a struct takes the first value, and decoding into a
-// map fails. Slices and maps are replaced, not merged.
+// map fails unless the values are equal. Slices and maps are replaced, not merged.
 //
 // A struct that has methods for another format, such as Scan or UnmarshalJSON, rejects terms that would leave it NULL
 // or empty, and keys that correspond to its unexported fields.

@@ -69,7 +69,7 @@ var (
 type Error struct {
 	Peer  string // the peer's name, or its address if the name is unknown
 	Step  string // the failed step, such as "receive status"
-	Kind  error  // one of the Err variables; nil for a done context, other network errors or an invalid name
+	Kind  error  // an Err variable or dist.ErrClosed; nil for a done context, other network errors or an invalid name
 	Err   error  // the underlying error, or nil if Kind is sufficient
 	Hint  string // the likely cause and the remedy, or empty
 	Other string // for ErrName: the peer's real name

@@ -77,7 +77,7 @@ type role struct {
 }
 
 // New loads the files in cfg for the node with the given name. If cfg specifies no files, it returns nil and
-// no error.
+// no error. The logger must not be nil.
 func New(cfg Config, name string, log *slog.Logger) (*TLS, error) {
 	if cfg.CertFile+cfg.KeyFile+cfg.CAFile+cfg.OptFile == "" {
 		return nil, nil
