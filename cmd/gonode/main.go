@@ -1,8 +1,8 @@
 // Command gonode runs a node of an Erlang cluster, and answers questions about a cluster without starting a BEAM.
 // docs/commands.md is its reference.
 //
-// Each group of commands is a folder, with a file for each command: run, cluster, problems and processes. The others
-// are in this folder. Package gonode/internal/cli has their common parts: flags, variables, output, errors and exit
+// The commands are grouped into the directories run, cluster, problems and processes, and the remaining ones are in
+// this directory. Package gonode/internal/cli contains their common parts: flags, variables, output, errors and exit
 // codes. A command that connects to a node does so through internal/remote.
 //
 // To add a command, write a function that returns the *cobra.Command, call it in root, and update the reference with

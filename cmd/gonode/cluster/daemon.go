@@ -108,8 +108,8 @@ func findDaemon(a *cli.App, name string) (*daemon, error) {
 	return newDaemon("unix", running[name]), nil
 }
 
-// Local returns a function that asks the gonode run of this user on this machine for the name of its node. name selects
-// one if there are several.
+// Local returns a function that queries the current user's local gonode run process for its node name. If several are
+// running, name selects one.
 func Local(a *cli.App, name string) (func(context.Context) (string, error), error) {
 	d, err := findDaemon(a, name)
 	return func(ctx context.Context) (string, error) {

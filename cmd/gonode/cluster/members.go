@@ -22,7 +22,8 @@ type sourceFlags struct {
 	daemon *daemon
 }
 
-// NameUsage describes --name of commands that ask a node, or a gonode run if no node is given.
+// NameUsage is the help text of the --name flag for commands that query a node or, if no node is given, a local gonode
+// run process.
 const NameUsage = "with NODE: node name of this command; without: which local node to ask"
 
 func (f *sourceFlags) add(fs *pflag.FlagSet) {

@@ -38,7 +38,7 @@ type summary struct {
 	Max   float64 `json:"max_ms"`
 }
 
-// Ping returns the command that checks whether a node answers.
+// Ping returns the command that checks whether a node responds.
 func Ping(a *cli.App) *cobra.Command {
 	var f remote.Flags
 	var out cli.OutputFlags

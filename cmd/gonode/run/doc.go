@@ -1,2 +1,2 @@
-// Package run has the commands that run a node: run, with its demo, and config.
+// Package run implements the run command, including its demo, and the config commands.
 package run
