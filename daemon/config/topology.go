@@ -191,6 +191,10 @@ func (t *Topology) build(env Env) (cachedSource, *reader) {
 		})
 		r.explain(err, whole)
 		r.check(m.Strategy, whole)
+		m.settles, _ = m.Strategy.(settler)
+		if m.Strategy != nil && !reflect.ValueOf(m.Strategy).Comparable() {
+			m.Strategy = &struct{ strategy.Strategy }{m.Strategy} // a reload recognizes unchanged strategies with ==
+		}
 	}
 	return m, r
 }
@@ -208,8 +212,11 @@ func optionsOf(k strategy.Kind, env Env) ([]option, func() (strategy.Strategy, e
 // cachedSource is a source with the options that it was made with.
 type cachedSource struct {
 	strategy.Source
-	sums map[string]sum
+	sums    map[string]sum
+	settles settler // nil unless the strategy relies on announcements
 }
+
+type settler interface{ Settle() time.Duration }
 
 // Sources are the strategies of a configuration, created for a node.
 type Sources struct {
@@ -223,7 +230,7 @@ func (s *Sources) List() []strategy.Source { return slices.Clone(s.list) }
 // Settle returns how long it takes for the nodes of a topology to announce themselves, or 0 if its strategy doesn't
 // rely on announcements.
 func (s *Sources) Settle(name string) time.Duration {
-	if waits, ok := s.byName[name].Strategy.(interface{ Settle() time.Duration }); ok {
+	if waits := s.byName[name].settles; waits != nil {
 		return waits.Settle()
 	}
 	return 0

@@ -116,6 +116,7 @@ func runProgram(t *testing.T, config string, p Program) *running {
 		LookupEnv: func(name string) (string, bool) { v, ok := env[name]; return v, ok },
 		Strategies: []strategy.Kind{
 			{Name: "named", New: func(self string, _ *slog.Logger) strategy.Strategy { return &named{self} }},
+			{Name: "function", Options: func() strategy.Options { return &functionOptions{} }},
 		},
 	}
 	root := Command(a, p)
@@ -212,6 +213,20 @@ func TestReload(t *testing.T) {
 	r.configure("topologies: {c: {strategy: nonsense}}")
 	require.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
 	require.Contains(t, r.notified("READY=1"), "STATUS=configuration not reloaded: ")
+}
+
+// functionOptions makes a strategy that can't be compared with ==.
+type functionOptions struct{}
+
+func (*functionOptions) Make(env strategy.Env) (strategy.Strategy, error) {
+	return strategy.Func((&named{env.Self}).Run), nil
+}
+
+// TestConfigureWithFunction shows that a program can both change its configuration and use a strategy.Func.
+func TestConfigureWithFunction(t *testing.T) {
+	r := runProgram(t, "topologies: {a: {strategy: function}}", Program{Configure: func(cfg *node.Config) { cfg.Name = "own@127.0.0.1" }})
+	r.notified("READY=1")
+	require.Equal(t, map[string][]string{"own@127.0.0.1": {}, "for-own@127.0.0.1": {"a"}}, r.sources(2))
 }
 
 // TestMisspelledPermission shows that a program doesn't start with a permission that would leave its service open, and
