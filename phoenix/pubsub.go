@@ -118,14 +118,10 @@ func (ps *PubSub) send(ctx context.Context, to func(ctx context.Context, worker 
 		return err
 	}
 	workers := ps.everywhere()
-	now, cancel := context.WithCancel(ctx)
-	cancel() // so that the first attempt doesn't wait
 	errs := make([]error, len(workers))
 	var waiting sync.WaitGroup
 	for i, pid := range workers {
-		if errs[i] = to(now, pid); errors.Is(errs[i], context.Canceled) {
-			waiting.Go(func() { errs[i] = to(ctx, pid) })
-		}
+		waiting.Go(func() { errs[i] = to(ctx, pid) }) // so that a slow node doesn't delay the others; ends with ctx
 	}
 	waiting.Wait()
 	if !slices.ContainsFunc(workers, ps.app.isElsewhere) {
