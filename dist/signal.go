@@ -28,6 +28,9 @@ const (
 
 // String returns the name of the kind in lower case.
 func (k Kind) String() string {
+	if k > KindGroupLeader {
+		k = KindInvalid
+	}
 	return [...]string{
 		"invalid", "send", "exit", "exit2", "link", "unlink", "unlink_id", "unlink_ack", "monitor", "demonitor", "down",
 		"spawn_request", "spawn_reply", "group_leader",

@@ -77,7 +77,7 @@ type role struct {
 }
 
 // New loads the files in cfg for the node with the given name. If cfg specifies no files, it returns nil and
-// no error. The logger must not be nil.
+// no error. A nil logger discards all messages.
 func New(cfg Config, name string, log *slog.Logger) (*TLS, error) {
 	if cfg.CertFile+cfg.KeyFile+cfg.CAFile+cfg.OptFile == "" {
 		return nil, nil
@@ -91,7 +91,7 @@ func New(cfg Config, name string, log *slog.Logger) (*TLS, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &TLS{cfg: cfg, host: host, log: log}
+	t := &TLS{cfg: cfg, host: host, log: cmp.Or(log, slog.New(slog.DiscardHandler))}
 	id, err := t.load()
 	if err != nil {
 		return nil, fmt.Errorf("TLS: %w", err)
