@@ -301,12 +301,20 @@ func TestInlineSlow(t *testing.T) {
 	}
 }
 
+// emulatorVariable names the program through which the test binary has to start itself. Under qemu-user, the kernel
+// can't execute it directly. integration/platforms.sh sets it.
+const emulatorVariable = "GONODE_TEST_EMULATOR"
+
 // startInlineServer runs serveInline in another process, and returns the connection to it.
 func startInlineServer(t *testing.T, procs string) *served {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer l.Close()
-	cmd := exec.Command(os.Args[0], "-test.run=^TestInlineSlow$")
+	command := []string{os.Args[0], "-test.run=^TestInlineSlow$"}
+	if emulator := os.Getenv(emulatorVariable); emulator != "" {
+		command = append([]string{emulator}, command...)
+	}
+	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Env = append(os.Environ(), inlineServerVariable+"="+l.Addr().String(), "GOMAXPROCS="+procs)
 	var output strings.Builder
 	cmd.Stdout, cmd.Stderr = &output, &output

@@ -71,6 +71,7 @@ wine() {
 
 arm64() {
   integration/require.sh qemu-aarch64 qemu-user
+  export GONODE_TEST_EMULATOR=qemu-aarch64      # for tests that start their own binary again
   unit_tests linux arm64 qemu-aarch64
 }
 
