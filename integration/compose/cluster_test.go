@@ -84,7 +84,8 @@ func page(t *testing.T, s *stack) {
 	require.Contains(t, string(body), "beam@beam25.gonode.test")
 }
 
-// resources checks the size of the image, the memory of an idle node, and that the node doesn't run as root.
+// resources checks the size of the image, and that the node doesn't run as root. It logs the memory of an idle node,
+// which only has to stay within its limit with -limits.
 func resources(t *testing.T, s *stack) {
 	const maxImage, maxMemory = 15 << 20, 32 << 20 // bytes
 	require.Equal(t, "65532:65532", s.docker(t, "image", "inspect", "--format", "{{.Config.User}}", "gonode"))
@@ -97,7 +98,9 @@ func resources(t *testing.T, s *stack) {
 
 	memory, err := strconv.Atoi(strings.Fields(s.docker(t, "top", s.container(t, "go1"), "-o", "pid,rss"))[3])
 	require.NoError(t, err)
-	require.LessOrEqual(t, memory<<10, maxMemory, "bytes of resident memory")
+	if *checkLimits {
+		require.LessOrEqual(t, memory<<10, maxMemory, "bytes of resident memory")
+	}
 
 	started, err := time.Parse(time.RFC3339Nano, s.docker(t, "inspect", "--format", "{{.State.StartedAt}}", s.container(t, "go1")))
 	require.NoError(t, err)

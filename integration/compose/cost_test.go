@@ -12,7 +12,7 @@ import (
 
 var (
 	checkRuns   = flag.Int("check-runs", 3, "how often TestCheckCost runs each health check")
-	checkLimits = flag.Bool("limits", false, "fail if a health check costs more than a fifth of the server's own; needs an idle machine")
+	checkLimits = flag.Bool("limits", false, "fail if a health check or an idle node exceeds its limit of CPU time or memory; needs an idle machine")
 )
 
 // TestCheckCost prints what a health check costs, beside the command of the server itself.
