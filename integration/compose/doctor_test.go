@@ -35,6 +35,10 @@ func (v server) finds(t *testing.T, node string, words ...string) {
 			text, err := command.run()
 			require.NoError(t, err)
 			if len(words) == 0 {
+				if strings.Contains(text, "gonode could not check") || strings.Contains(text, "could not be checked") {
+					t.Logf("%s is repeated, because a query may time out on a busy machine:\n%s", command.name, text)
+					return false
+				}
 				require.NotRegexp(t, "(?m)^(bad|warn)", text)
 			}
 			return !slices.ContainsFunc(words, func(s string) bool { return !strings.Contains(text, s) })
