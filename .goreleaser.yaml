@@ -45,7 +45,7 @@ archives:
 nfpms:
   - formats: [deb, rpm]
     description: |
-      A node for Erlang clusters, with commands to inspect them
+      Node for Erlang clusters, with commands to inspect them
       gonode joins, watches and checks clusters of Erlang and Elixir nodes
       without starting Erlang's virtual machine.
     homepage: "https://{{ .ModulePath }}"
