@@ -47,8 +47,8 @@ func testQueues(t *testing.T, statistics string) {
 		for range health.LongQueue {
 			<-mails
 		}
-		v.finds(t, node, "51,000 messages on rabbit wait in the queue orders, which has no consumer",
-			"50,000 messages of the queue mail on rabbit aren't acknowledged")
+		v.finds(t, node, "Queue orders on rabbit has 51,000 messages and no consumer",
+			"Queue mail on rabbit has 50,000 unacknowledged messages")
 
 		want := []health.Queue{
 			{Name: "orders", Host: "/", Ready: 51000},
@@ -76,7 +76,7 @@ func TestShortOfCPU(t *testing.T) {
 	operator.succeeds(t, gonode("eval")+" '[spawn(fun Loop() -> Loop() end) || _ <- lists:seq(1, 5)]'")
 
 	s.docker(t, "update", "--cpus", "0.1", shop.name)
-	operator.succeeds(t, gonode("doctor")+" | grep 'Its container may use only 0.1 CPUs'")
+	operator.succeeds(t, gonode("doctor")+" | grep 'Its container is limited to 0.1 CPUs'")
 
 	s.docker(t, "update", "--cpus", "1", "--cpuset-cpus", "0", shop.name)
 	s.docker(t, "exec", "-d", shop.name, "sh", "-c", "for i in 1 2 3 4 5; do (while :; do :; done) & done; wait")

@@ -73,5 +73,5 @@ func TestFullContainer(t *testing.T) {
 	v.succeeds(t, "gonode ping shop@$HOSTNAME")
 	s.docker(t, "update", "--memory", "1000m", "--memory-swap", "1000m", v.name)
 	v.succeeds(t, `gonode eval shop@$HOSTNAME 'spawn(fun() -> Big = binary:copy(binary:copy(<<1>>, 1000000), 920), receive stop -> Big end end)'`)
-	v.finds(t, "shop@$HOSTNAME", "that its container may have")
+	v.finds(t, "shop@$HOSTNAME", "of its container's ")
 }

@@ -143,7 +143,7 @@ func TestRabbitMQ(t *testing.T) {
 	s.docker(t, "network", "connect", s.project, nodes[1].name)
 	nodes[0].succeeds(t, "rabbitmqctl set_vm_memory_high_watermark 0")
 	nodes[0].succeeds(t, table["rabbitmq-diagnostics check_alarms"]+" > /dev/null; test $? = 6")
-	nodes[0].finds(t, node, "RabbitMQ is split: ", "blocks all publishers: it lacks memory")
+	nodes[0].finds(t, node, "RabbitMQ is split: ", "is blocking all publishers: it is low on memory")
 
 	nodes[0].succeeds(t, "rabbitmqctl set_vm_memory_high_watermark 0.4")
 	nodes[0].follow(t, node, "split")

@@ -61,10 +61,10 @@ func TestStuckProcess(t *testing.T) {
 			[Orders ! {order, I} || I <- lists:seq(1, 3)],
 			[Pid ! go || Pid <- [Pay, Stock, Orders]],
 			gonode_test:wait(fun() -> lists:member({process, Stock}, element(2, process_info(Orders, monitors))) end)`)
-		found := requireFinding(c, "shop", " wait for orders")
-		require.Equal(t, "3 messages on shop wait for orders", found.Text)
-		require.Equal(t, "orders waits for a reply from stock, which waits for a reply from pay, which sleeps, and handles no messages "+
-			"meanwhile.", found.Why)
+		found := requireFinding(c, "shop", "orders on shop has ")
+		require.Equal(t, "orders on shop has 3 messages in its mailbox", found.Text)
+		require.Equal(t, "orders is waiting for a reply from stock, which is waiting for a reply from pay, which is sleeping instead of "+
+			"handling messages.", found.Why)
 		require.Contains(t, found.Stack, "timer:sleep/1")
 	})
 }
@@ -95,16 +95,16 @@ func TestWhyItWaits(t *testing.T) {
 		why := map[string]string{}
 		harness.Eventually(t, "all three are stuck", func() bool {
 			for _, p := range health.Find(askNodes(c, "shop")) {
-				if _, name, isStuck := strings.Cut(p.Text, " wait for "); isStuck && p.Kind == health.KindMailbox {
+				if name, _, isStuck := strings.Cut(p.Text, " on shop has "); isStuck && p.Kind == health.KindMailbox {
 					why[name] = p.Why
 				}
 			}
 			return len(why) == 3
 		})
 		require.Equal(t, map[string]string{
-			"Shop.Orders":   "Shop.Orders sleeps, and handles no messages meanwhile.",
-			"Shop.Prices":   "Shop.Prices waits for data from the network.",
-			"Shop.Payments": "Shop.Payments waits for data from the network.",
+			"Shop.Orders":   "Shop.Orders is sleeping instead of handling messages.",
+			"Shop.Prices":   "Shop.Prices is waiting for data from the network.",
+			"Shop.Payments": "Shop.Payments is waiting for data from the network.",
 		}, why)
 	})
 }
@@ -120,7 +120,7 @@ func TestCrashLoop(t *testing.T) {
 			#{id => 'Elixir.Shop.Crasher', start => {gonode_crashes, crasher, [2000, {login, <<"s3cret">>, {error, econnrefused}}]}}])`)
 		p := requireFinding(c, "shop", " has restarted ")
 		require.Regexp(t, `^Shop.Crasher on shop has restarted 3 times in \d+ s$`, p.Text)
-		require.Equal(t, "The last reason was {login, _, {error, econnrefused}}.", p.Why)
+		require.Equal(t, "The last exit reason was {login, _, {error, econnrefused}}.", p.Why)
 		require.Regexp(t, "^gonode_crashes:", p.Stack[0])
 		require.Equal(t, health.Bad, p.Level)
 		harness.Eval(t, shop, "{messages,[]}", "process_info(whereis(impostor), messages)")
@@ -134,11 +134,11 @@ func TestCrashLoopsOfOtherKinds(t *testing.T) {
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
 		harness.Eval(t, c.Beam("start"), "ok", `gonode_crashes:run(#{intensity => 1000, period => 5},
 			[#{id => repo, start => {gonode_crashes, fails_again, [50]}}])`)
-		require.Equal(t, "It fails to start, and its supervisor tries again.", requireFinding(c, "start", "repo on start has restarted ").Why)
+		require.Equal(t, "It fails to start, and its supervisor keeps retrying.", requireFinding(c, "start", "repo on start has restarted ").Why)
 
 		harness.Eval(t, c.Beam("nested"), "ok", `gonode_crashes:run(#{intensity => 0, period => 5},
 			[#{id => mailer, start => {gonode_crashes, crasher, [300, timeout]}}])`)
-		require.Equal(t, "The last reason was timeout.", requireFinding(c, "nested", "mailer on nested has restarted ").Why)
+		require.Equal(t, "The last exit reason was timeout.", requireFinding(c, "nested", "mailer on nested has restarted ").Why)
 	})
 }
 
@@ -172,7 +172,7 @@ func TestCrashLoopOnThePage(t *testing.T) {
 			}
 			return count > 5*health.ManyRestarts
 		})
-		require.Regexp(t, `^The last reason was (KeyError|\{badkey, user)`, p.Why)
+		require.Regexp(t, `^The last exit reason was (KeyError|\{badkey, user)`, p.Why)
 		require.NotContains(t, fmt.Sprint(p), "s3cret")
 		opened.Stop(syscall.SIGINT)
 	})
@@ -187,13 +187,13 @@ func TestGrowth(t *testing.T) {
 		end))`
 		shop := c.Beam("shop")
 		harness.Eval(t, shop, "true", keeps, "mailer", "binary:part(binary:copy(<<1:8000>>, 2000), 0, 80)")
-		require.Regexp(t, `; mailer holds \d+ MB$`, requireFinding(c, "shop", "Binaries of shop grow by ").Text)
+		require.Regexp(t, `; mailer holds \d+ MB$`, requireFinding(c, "shop", "Binary memory on shop is growing by ").Text)
 		shop.Kill()
 
 		jobs := c.Beam("jobs")
 		harness.Eval(t, jobs, "true", "register(audit, spawn(timer, sleep, [infinity]))")
 		harness.Eval(t, jobs, "true", keeps, "sender", "audit ! lists:seq(1, 125000), ok")
-		require.Regexp(t, `; audit holds \d+ MB$`, requireFinding(c, "jobs", "Processes of jobs grow by ").Text)
+		require.Regexp(t, `; audit holds \d+ MB$`, requireFinding(c, "jobs", "Process memory on jobs is growing by ").Text)
 	})
 }
 
@@ -216,7 +216,7 @@ func TestSlowDisk(t *testing.T) {
 		harness.Eval(t, shop, "true", "exit(whereis(busy), kill)")
 		c.Shell("mkfifo " + pipe).Exits(0)
 		harness.Eval(t, shop, "true", writes, "journal", pipe)
-		require.Equal(t, "The disk of shop is slow: journal waits for it", requireFinding(c, "shop", "The disk of shop").Text)
+		require.Equal(t, "The disk on shop is slow: journal is waiting for I/O", requireFinding(c, "shop", "The disk on shop").Text)
 	})
 }
 
@@ -294,11 +294,11 @@ func TestRemedies(t *testing.T) {
 		const runs = "lists:keymember(shop, 1, application:which_applications())"
 
 		harness.Eval(t, web2, "ok", "application:stop(shop)")
-		follow("web2 runs without shop, which other nodes with its task run")
+		follow("shop isn't running on web2, although it runs on similar nodes")
 		harness.Eval(t, web2, "true", runs)
 
 		harness.Eval(t, web3, "true", "{links, [Top]} = process_info(whereis(impostor), links), exit(Top, kill)")
-		follow("web3 runs without shop, which has stopped after an error")
+		follow("shop on web3 has stopped after an error")
 		harness.Eval(t, web3, "true", runs)
 
 		harness.Eval(t, web2, "true", "global:sync(), erlang:disconnect_node('web3@127.0.0.1')")

@@ -38,7 +38,7 @@ func TestNodeGone(t *testing.T) {
 			return text + troubles(t, port)
 		}
 		all := func() bool {
-			const all = "All 3 nodes answer"
+			const all = "All 3 nodes are responding"
 			return strings.HasPrefix(membersOf(opened).Checked, all) && strings.Contains(get(t, port, "/members"), all)
 		}
 		harness.Eventually(t, "all nodes are known", all)

@@ -49,37 +49,37 @@ var sickArguments = map[string][]string{
 // sicknesses are those that a node can have alone.
 var sicknesses = []sickness{
 	{"full1", `[list_to_atom("a" ++ integer_to_list(I)) || I <- lists:seq(1, 27000 - erlang:system_info(atom_count))]`,
-		"of at most 30,000 atoms"},
-	{"full1", `[spawn(timer, sleep, [infinity]) || _ <- lists:seq(1, 850)]`, "of at most 1,024 processes"},
-	{"full1", `spawn(fun() -> [gen_udp:open(0) || _ <- lists:seq(1, 850)], timer:sleep(infinity) end)`, "of at most 1,024 ports"},
+		"of its 30,000 atoms"},
+	{"full1", `[spawn(timer, sleep, [infinity]) || _ <- lists:seq(1, 850)]`, "of its 1,024 processes"},
+	{"full1", `spawn(fun() -> [gen_udp:open(0) || _ <- lists:seq(1, 850)], timer:sleep(infinity) end)`, "of its 1,024 ports"},
 	{"busy1", `[spawn(fun Loop() -> Loop() end) || _ <- lists:seq(1, 9)]`, "busy1 is overloaded: "},
 	{"web1", `P = spawn(timer, sleep, [infinity]), register('Elixir.Shop.Orders', P), [P ! x || _ <- lists:seq(1, 20000)]`,
-		"20,000 messages on web1 wait for Shop.Orders"},
+		"Shop.Orders on web1 has 20,000 messages in its mailbox"},
 	{"web1", `spawn(fun() ->
 			register('Elixir.Shop.Sessions', self()),
 			T = ets:new(sessions, [public]),
 			[begin ets:insert(T, {N, lists:seq(1, 50000)}), timer:sleep(20) end || N <- lists:seq(1, 2500)], timer:sleep(infinity)
-		end)`, "a second; the largest is sessions, which belongs to Shop.Sessions"},
+		end)`, "a second; the largest table is sessions, owned by Shop.Sessions"},
 	{"web1", `Forms = [{attribute, 1, module, shop}, {attribute, 1, export, [{start, 2}, {stop, 1}]},
 			{function, 1, start, 2, [{clause, 1, [{var, 1, '_'}, {var, 1, '_'}], [], [{tuple, 1, [{atom, 1, ok},
 				{call, 1, {atom, 1, spawn_link}, [{atom, 1, timer}, {atom, 1, sleep}, {cons, 1, {integer, 1, 100}, {nil, 1}}]}]}]}]},
 			{function, 1, stop, 1, [{clause, 1, [{var, 1, '_'}], [], [{atom, 1, ok}]}]}],
 		{ok, _, Code} = compile:forms(Forms), code:load_binary(shop, "", Code),
 		application:load({application, shop, [{mod, {shop, []}}]}), application:start(shop)`,
-		"web1 runs without shop, which has stopped after an error"},
+		"Application shop on web1 has stopped after an error"},
 	{"web1", `Alarms = erl_parse:abstract([{{resource_limit, memory, node()}, []}]),
 		{ok, _, Code} = compile:forms([{attribute, 1, module, rabbit_alarm}, {attribute, 1, export, [{get_alarms, 0}]},
 			{function, 1, get_alarms, 0, [{clause, 1, [], [], [Alarms]}]}]),
 		code:load_binary(rabbit_alarm, "", Code), application:load({application, rabbit, []}), application:start(rabbit)`,
-		"RabbitMQ on web1 blocks all publishers: it lacks memory"},
+		"RabbitMQ on web1 is blocking all publishers: it is low on memory"},
 	{"db1", `application:start(sasl), alarm_handler:set_alarm({{disk_almost_full, "/data"}, []})`,
-		"The disk of db1 at /data is almost full"},
+		"The disk at /data on db1 is almost full"},
 	{"db2", `application:start(sasl), gen_event:delete_handler(alarm_handler, alarm_handler, swap),
 		register(memsup, spawn(fun() -> put(process_memory_high_watermark, set), timer:sleep(infinity) end))`,
-		"A process of db2 uses much memory"},
+		"A process on db2 is using a lot of memory"},
 	{"db1", `application:load({application, mail, [{vsn, "1.1.0"}]}), application:start(mail)`, ""},
 	{"db2", `application:load({application, mail, [{vsn, "1.2.0"}]}), application:start(mail)`,
-		"db1 runs mail 1.1.0, and db2 1.2.0"},
+		"db1 runs mail 1.1.0, but db2 runs 1.2.0"},
 }
 
 // TestSickNodes makes nodes sick in all ways that gonode knows. gonode open and gonode doctor name each problem.
@@ -135,12 +135,12 @@ func TestSickServices(t *testing.T) {
 			[spawn(fun() -> Call(stock, tea) end) || _ <- lists:seq(1, 150)], ok`)
 
 		says := []string{
-			"50 calls on shop wait for service stock",
-			"It hangs: 100 calls run, and none was finished since.",
-			"Look at what the service calls, such as a database, and give these calls a time limit.",
-			"49 calls on shop wait for service prices",
+			"Service stock on shop has 50 calls waiting",
+			"The service is stuck: 100 calls are running, and none has finished recently.",
+			"Check what the service depends on, such as a database, and add timeouts to those calls.",
+			"Service prices on shop has 49 calls waiting",
 			"Its slowest function is history, for which callers wait ",
-			"Allow it more workers (node.Workers), make its calls faster, or start more nodes.",
+			"Give it more workers (node.Workers), make its calls faster, or start more nodes.",
 		}
 		requireReports(c, "gonode doctor", says, func() string { return runDoctorOf(c, "shop", 1) })
 		requireReports(c, "the page", says, func() string { return get(t, port, "/members") })
@@ -208,7 +208,7 @@ func TestForwardedPort(t *testing.T) {
 		require.Contains(t, doctor.Stdout.String(), "all 2 visible nodes are connected to each other")
 		opened := c.Shell(release + "open " + flags)
 		harness.Eventually(t, "the page shows both nodes", func() bool {
-			return strings.HasPrefix(membersOf(opened).Checked, "All 2 nodes answer and see each other.")
+			return strings.HasPrefix(membersOf(opened).Checked, "All 2 nodes are responding and connected to each other.")
 		})
 		opened.Stop(syscall.SIGINT)
 	})
@@ -371,7 +371,7 @@ func startSickNodes(c *harness.Cluster) (says []string) {
 		"Mnesia is split: ",
 		"db3@127.0.0.1 is missing",
 		"aren't connected",
-		"stuck1 is connected, but doesn't answer",
+		"stuck1 is connected but isn't responding",
 		"db1 can't send to stuck1 fast enough: ",
 	)
 }

@@ -32,7 +32,7 @@ const rabbitWithoutStatistics = `
 func TestQueueWithoutStatistics(t *testing.T) {
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
 		harness.Eval(t, c.Beam("web1"), "ok", rabbitWithoutStatistics)
-		says := []string{"300,000 messages on web1 wait in the queue orders, which has no consumer"}
+		says := []string{"Queue orders on web1 has 300,000 messages and no consumer"}
 		requireReports(c, "gonode doctor", says, func() string {
 			return runDoctor(c, 0) // it is only a warning
 		})

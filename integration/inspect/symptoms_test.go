@@ -61,7 +61,7 @@ func TestSymptoms(t *testing.T) {
 
 		says := []string{
 			"processes on shop are waiting in gen:do_call/4 for pool",
-			"bad mailbox: 39 messages on shop wait for pricing. pricing sleeps, and handles no messages meanwhile. ",
+			"bad mailbox: pricing on shop has 39 messages in its mailbox. pricing is sleeping instead of handling messages. ",
 			"processes on shop are waiting in prim_inet:recv0/3 for 127.0.0.1:",
 			"Not checked: memory growth on shop (the node doesn't count its memory)",
 		}
@@ -156,9 +156,9 @@ func TestEndings(t *testing.T) {
 				return strings.Contains(m.Checked+report(m.Problems), words)
 			})
 		}
-		shows("All 3 nodes answer")
+		shows("All 3 nodes are responding")
 		leaveWatched(c, web1, 1)
-		shows("web1@127.0.0.1 shut down, and may start again")
+		shows("web1@127.0.0.1 shut down and may be restarting")
 
 		harness.EvalWithin(t, web2, "true", isWatched, 1)
 		harness.Eval(t, web2, "ok", "{links, [Top]} = process_info(whereis(impostor), links), timer:kill_after(100, Top), ok")
@@ -185,7 +185,7 @@ func TestOverTLS(t *testing.T) {
 		harness.Eval(t, shop, "ok", `Data = binary:copy(<<1>>, 1000000),
 			[spawn(fun() -> [{x, 'stuck@127.0.0.1'} ! Data || _ <- lists:seq(1, 100)] end) || _ <- lists:seq(1, 8)], ok`)
 		c.Inspector = c.GoNode("look", harness.Quietly, harness.WithCert(ca, cert), func(cfg *node.Config) { cfg.Hidden = true })
-		requireReports(c, "the survey", []string{"shop can't send to stuck fast enough", "The certificate of shop ends in 3 days"}, func() string {
+		requireReports(c, "the survey", []string{"shop can't send to stuck fast enough", "The certificate of shop expires in 3 days"}, func() string {
 			return report(health.Find(askNodes(c, "shop")))
 		})
 

@@ -174,7 +174,7 @@ func TestPage(t *testing.T) {
 
 	nodes["mail1"].Kill()
 	p.until(shows("#problems", "mail1@127.0.0.1 is missing"))
-	p.until(shows("#changes", "mail1 has gone"))
+	p.until(shows("#changes", "mail1 left the cluster"))
 	p.click(`#nodes a[href="#mail1%40127.0.0.1"]`)
 	p.until(shows("#details h2", "mail1@127.0.0.1"))
 	p.until(shows("#details", "no node is registered under that name"))
@@ -185,12 +185,12 @@ func TestPage(t *testing.T) {
 
 	nodes["web3"].Eval(t, stuckOrders)
 	p = chrome.open(t, openView(t, nodes["web1"]), screen{width: 1280, height: 800, scale: 1.5})
-	p.until(shows("#details", "Shop.Orders waits for data from the network"))
+	p.until(shows("#details", "Shop.Orders is waiting for data from the network"))
 	if *picture != "" {
 		p.until(shows("#history", "The last 40 s") + " || " + shows("#history", "The last 50 s"))
 		p.picture(*picture)
 		dark := chrome.open(t, eval[string](p, "location.href"), screen{width: 1280, height: 800, scale: 1.5, dark: true})
-		dark.until(shows("#details", "Shop.Orders waits for data from the network"))
+		dark.until(shows("#details", "Shop.Orders is waiting for data from the network"))
 		kind := filepath.Ext(*picture)
 		dark.picture(strings.TrimSuffix(*picture, kind) + "-dark" + kind)
 	}

@@ -280,7 +280,7 @@ func TestUse(t *testing.T) {
 	p.do(chromedp.KeyEvent(kb.ArrowDown))
 	p.until(`document.activeElement.matches(".problem")`)
 	p.do(chromedp.KeyEvent(kb.ArrowDown))
-	p.until(shows("#details", "waits for data from the network"))
+	p.until(shows("#details", "is waiting for data from the network"))
 	require.Equal(t, "true", eval[string](p, `document.activeElement.getAttribute("aria-current")`), "the focus follows")
 
 	search := func(text string) {
@@ -299,7 +299,7 @@ func TestUse(t *testing.T) {
 	require.Zero(t, eval[int](p, `document.images.length`), "a name is no markup")
 
 	lost.Store(true)
-	p.until(shows("#state", "hasn't answered"))
+	p.until(shows("#state", "hasn't responded"))
 	lost.Store(false)
 	p.until(shows("#state", "2 problems"))
 }

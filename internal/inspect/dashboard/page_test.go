@@ -24,7 +24,7 @@ func TestPageList(t *testing.T) {
 	cluster := Describe("a@h", health.Cluster{Nodes: []health.Node{n}}, nil, time.Now())
 	require.NoError(t, pageTemplate.Execute(page, cluster))
 	require.Contains(t, page.String(), "<td>402 MB</td>")
-	require.Contains(t, page.String(), "&lt;b&gt;x&lt;/b&gt; has 99 of at most 100 atoms")
+	require.Contains(t, page.String(), "&lt;b&gt;x&lt;/b&gt; is using 99 of its 100 atoms")
 	require.NotContains(t, page.String(), "<b>x")
 }
 

@@ -36,6 +36,6 @@ func (p *Private) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case strings.HasPrefix(r.URL.Path, p.Path):
 		p.page.ServeHTTP(w, r)
 	default:
-		http.Error(w, "use the whole address that gonode open has printed", http.StatusNotFound)
+		http.Error(w, "use the full URL that gonode open printed", http.StatusNotFound)
 	}
 }

@@ -84,7 +84,7 @@ func serveDismiss(source Source) http.HandlerFunc {
 		case source.Dismiss(r.PathValue("node")):
 			w.WriteHeader(http.StatusNoContent)
 		default:
-			web.WriteText(w, http.StatusNotFound, "no such node has gone\n")
+			web.WriteText(w, http.StatusNotFound, "no node with that name has left the cluster\n")
 		}
 	}
 }

@@ -24,11 +24,11 @@ func (d *Doctor) Cluster(ctx context.Context, from *node.Node, targets []string)
 	for _, target := range targets {
 		rtt, err := from.Ping(ctx, target)
 		if err != nil {
-			f := bad("ping", target, causeHandshake, "it doesn't answer net_adm:ping/1", "check the node's log")
+			f := bad("ping", target, causeHandshake, "it doesn't respond to net_adm:ping/1", "check the node's log")
 			all = append(all, f.because(err))
 			continue
 		}
-		all = append(all, ok("ping", target, fmt.Sprintf("answers in %.2f ms", float64(rtt.Microseconds())/1000)))
+		all = append(all, ok("ping", target, fmt.Sprintf("responds in %.2f ms", float64(rtt.Microseconds())/1000)))
 	}
 	found, via := d.surveyCluster(ctx, from, targets)
 	all = append(all, d.mesh(ctx, found, via)...)
@@ -73,7 +73,7 @@ func describeFullMesh(nodes []string) string {
 	case 0:
 		return "there are no visible nodes"
 	case 1:
-		return nodes[0] + " is connected to no other visible node"
+		return nodes[0] + " isn't connected to any other visible node"
 	}
 	return fmt.Sprintf("all %d visible nodes are connected to each other: %s", len(nodes), strings.Join(nodes, " "))
 }

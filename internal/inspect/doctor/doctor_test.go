@@ -26,7 +26,7 @@ func TestMulticast(t *testing.T) {
 	down := net.Interface{Name: "eth1", Flags: net.FlagMulticast}
 	plain := net.Interface{Name: "eth2", Flags: net.FlagUp}
 	eth := net.Interface{Name: "eth0", Flags: net.FlagUp | net.FlagMulticast}
-	require.Equal(t, "possible on eth0", multicast([]net.Interface{lo, down, plain, eth}, nil).Text)
+	require.Equal(t, "supported on eth0", multicast([]net.Interface{lo, down, plain, eth}, nil).Text)
 	for _, f := range []Finding{multicast([]net.Interface{lo, down, plain}, nil), multicast(nil, errors.New("x"))} {
 		require.Equal(t, LevelNote, f.Level)
 		require.Equal(t, causeMulticast, f.Cause)
@@ -66,11 +66,11 @@ func TestMapped(t *testing.T) {
 		level string
 		text  string
 	}{
-		{epmd.Owner{}, nil, LevelOK, "epmd of Erlang runs on this host, with no nodes"},
-		{epmd.Owner{}, []epmd.Node{a, b}, LevelOK, "epmd of Erlang runs on this host, with a:1 b:2"},
-		{process, []epmd.Node{a}, LevelOK, "epmd of gonode (process 7) runs on this host, with a:1"},
-		{inNode, []epmd.Node{a}, LevelOK, "epmd in node a (gonode, process 7) runs on this host, with a:1"},
-		{inNode, []epmd.Node{a, b}, LevelNote, "epmd in node a (gonode, process 7) runs on this host, with a:1 b:2"},
+		{epmd.Owner{}, nil, LevelOK, "epmd of Erlang is running on this host; registered: no nodes"},
+		{epmd.Owner{}, []epmd.Node{a, b}, LevelOK, "epmd of Erlang is running on this host; registered: a:1 b:2"},
+		{process, []epmd.Node{a}, LevelOK, "epmd of gonode (process 7) is running on this host; registered: a:1"},
+		{inNode, []epmd.Node{a}, LevelOK, "epmd in node a (gonode, process 7) is running on this host; registered: a:1"},
+		{inNode, []epmd.Node{a, b}, LevelNote, "epmd in node a (gonode, process 7) is running on this host; registered: a:1 b:2"},
 	} {
 		f := describeEPMD(tt.owner, tt.nodes)
 		require.Equal(t, tt.text, f.Text)
@@ -81,7 +81,7 @@ func TestMapped(t *testing.T) {
 
 func TestComplete(t *testing.T) {
 	require.Equal(t, "there are no visible nodes", describeFullMesh(nil))
-	require.Equal(t, "a@h is connected to no other visible node", describeFullMesh([]string{"a@h"}))
+	require.Equal(t, "a@h isn't connected to any other visible node", describeFullMesh([]string{"a@h"}))
 	require.Equal(t, "all 2 visible nodes are connected to each other: a@h b@h", describeFullMesh([]string{"a@h", "b@h"}))
 }
 

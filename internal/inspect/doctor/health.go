@@ -53,7 +53,7 @@ func healthFindings(c health.Cluster) []Finding {
 	}
 	checked, notChecked := health.Checked(c)
 	if len(found) == 0 {
-		found = append(found, ok("health", "", checked+" That was at "+time.Now().UTC().Format(time.TimeOnly)+" UTC."))
+		found = append(found, ok("health", "", checked+" Finished at "+time.Now().UTC().Format(time.TimeOnly)+" UTC."))
 		if !strings.Contains(checked, "Checked: ") {
 			found[0].Level, found[0].Cause = LevelNote, health.KindUnchecked
 		}

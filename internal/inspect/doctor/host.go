@@ -106,7 +106,7 @@ func describeEPMD(owner epmd.Owner, names []epmd.Node) Finding {
 	if list == nil {
 		list = []string{"no nodes"}
 	}
-	f := ok("epmd", "", fmt.Sprintf("%v runs on this host, with %s", owner, strings.Join(list, " ")))
+	f := ok("epmd", "", fmt.Sprintf("%v is running on this host; registered: %s", owner, strings.Join(list, " ")))
 	if owner.Node != "" && others > 0 {
 		f.Level, f.Cause = LevelNote, causeEPMDInNode
 		f.Fix = "if that node exits, the other nodes can't be found until another epmd starts; install epmd, or run " +
@@ -133,5 +133,5 @@ func multicast(all []net.Interface, err error) Finding {
 			Text: "no network interface supports multicast, so gossip finds only nodes on this host",
 			Fix:  "run ip link set dev eth0 multicast on. Most clouds don't support multicast: use another strategy there"}
 	}
-	return ok(check, "", "possible on "+strings.Join(able, " "))
+	return ok(check, "", "supported on "+strings.Join(able, " "))
 }

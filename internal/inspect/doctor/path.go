@@ -125,7 +125,7 @@ func (d *Doctor) lookupPort(ctx context.Context, target, alive, host string, add
 	case epmd.ReasonNoServer:
 		return 0, d.noEPMD(ctx, target, host, addresses, err)
 	case epmd.ReasonTimeout:
-		return 0, bad("epmd", target, causeEPMDFiltered, "no answer from port "+port+" of "+where,
+		return 0, bad("epmd", target, causeEPMDFiltered, "no response from port "+port+" of "+where,
 			"check the address, and allow that TCP port in firewalls; if both are correct, epmd is unresponsive").because(err)
 	case epmd.ReasonUnreachable:
 		return 0, bad("epmd", target, causeUnreachable, "the host "+where+" is unreachable", "check its address, routes and firewalls").because(err)
@@ -159,7 +159,7 @@ func (d *Doctor) noEPMD(ctx context.Context, target, host string, addresses []st
 			}
 		}
 	}
-	return bad("epmd", target, causeNoEPMD, "nothing listens on port "+port+" of "+host,
+	return bad("epmd", target, causeNoEPMD, "nothing is listening on port "+port+" of "+host,
 		"if the node is running, restart epmd (epmd -daemon, or gonode epmd serve): the node registers again within seconds, "+
 			"but an OTP 23 node must be restarted; otherwise start the node, which starts epmd; if epmd uses another port, set "+
 			"ERL_EPMD_PORT; if the node runs without epmd, pass its port with --port",
@@ -212,13 +212,13 @@ func (d *Doctor) dial(ctx context.Context, target, address string) (net.Conn, Fi
 	case err == nil:
 		return nc, ok("tcp", target, "connected to "+address)
 	case syserr.Is(err, syscall.ECONNREFUSED) && d.NodePort != 0:
-		return nil, bad("tcp", target, causePortClosed, "nothing listens at "+address, "start the node there, or correct --port").because(err)
+		return nil, bad("tcp", target, causePortClosed, "nothing is listening at "+address, "start the node there, or correct --port").because(err)
 	case syserr.Is(err, syscall.ECONNREFUSED):
-		return nil, bad("tcp", target, causePortClosed, "nothing listens at "+address+", although epmd lists that port",
+		return nil, bad("tcp", target, causePortClosed, "nothing is listening at "+address+", although epmd lists that port",
 			"the node has just stopped, it listens on another address (inet_dist_use_interface), or a firewall rejects "+
 				"the connection").because(err)
 	case errors.As(err, &timeout) && timeout.Timeout():
-		return nil, bad("tcp", target, causePortFiltered, "no answer from "+address+", where the node should listen",
+		return nil, bad("tcp", target, causePortFiltered, "no response from "+address+", where the node should be listening",
 			"allow that port in firewalls; to set a port range, use erl -kernel inet_dist_listen_min 9100 inet_dist_listen_max 9105",
 		).because(err)
 	}

@@ -151,7 +151,7 @@ func Changes(c Cluster, gone []Change) []Change {
 	}
 	for _, change := range gone {
 		if change.Ended == "" {
-			change.Text = cmp.Or(change.Text, list(v.shorts(change.Nodes))+" has gone")
+			change.Text = cmp.Or(change.Text, list(v.shorts(change.Nodes))+" left the cluster")
 			all = append(all, change)
 		}
 	}

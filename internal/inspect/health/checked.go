@@ -103,7 +103,7 @@ func unchecked(v *view, n *Node) []Problem {
 		many:  "could not be checked completely",
 		Note:  "not checked",
 		Why:   strings.Join(slices.Compact(reasons), " "),
-		Fix:   "Problems in these areas go unnoticed. Check whether the node is overloaded, or its disk hangs.",
+		Fix:   "Problems in these areas go unnoticed. Check whether the node is overloaded, or its disk is unresponsive.",
 	}}
 }
 
@@ -130,7 +130,7 @@ func Checked(c Cluster) (checked, notChecked string) {
 	}
 	switch {
 	case isPending:
-		return "The nodes answer, and are still being checked.", ""
+		return "The nodes are responding, and are still being checked.", ""
 	case gaps != nil:
 		notChecked = Printable("Not checked: " + strings.Join(gaps, "; ") + ".")
 	}
@@ -160,12 +160,12 @@ func (v *view) summary(areas []string) string {
 			text = append(text, sentence)
 		}
 	}
-	add(erlang+goNodes == 0, "No node has answered yet.")
-	add(erlang == 1, "The node answers.")
-	add(erlang > 1 && isComplete, "All "+count(erlang)+" nodes answer and see each other.")
-	add(erlang > 1 && !isComplete, "All "+count(erlang)+" nodes answer.")
-	add(goNodes > 0 && erlang > 0, "So "+plural(int(goNodes), "does ", "do ")+several(goNodes, "Go node.", "Go nodes."))
-	add(goNodes > 0 && erlang == 0, several(goNodes, "Go node answers.", "Go nodes answer."))
+	add(erlang+goNodes == 0, "No node has responded yet.")
+	add(erlang == 1, "The node is responding.")
+	add(erlang > 1 && isComplete, "All "+count(erlang)+" nodes are responding and connected to each other.")
+	add(erlang > 1 && !isComplete, "All "+count(erlang)+" nodes are responding.")
+	add(goNodes > 0 && erlang > 0, several(goNodes, "Go node is", "Go nodes are")+" also responding.")
+	add(goNodes > 0 && erlang == 0, several(goNodes, "Go node is", "Go nodes are")+" responding.")
 	add(areas != nil, "Checked: "+enumerate(areas)+".")
 	add(foreign > 0, several(foreign, "node isn't an Erlang node, and wasn't", "nodes aren't Erlang nodes, and weren't")+" checked.")
 	add(hidden > 0, several(hidden, "hidden node wasn't checked.", "hidden nodes weren't checked."))
@@ -175,6 +175,6 @@ func (v *view) summary(areas []string) string {
 			restarting = append(restarting, g.Node)
 		}
 	}
-	add(restarting != nil, list(restarting)+" shut down, and may start again.")
+	add(restarting != nil, list(restarting)+" shut down and may be restarting.")
 	return strings.Join(text, " ")
 }

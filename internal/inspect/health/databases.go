@@ -72,7 +72,7 @@ func (v *view) masters(database []*Node) (found []Problem) {
 			Text:  v.short[n.Name] + " can't start without " + names,
 			Note:  "has master nodes",
 			Why:   "mnesia:set_master_nodes was called on it, so it loads its data only from " + names + ".",
-			Fix:   "Undo that, unless you want it.",
+			Fix:   "Clear its master nodes, unless this is intended.",
 			Run:   command(`gonode call %s mnesia set_master_nodes "[[]]"`, n.Name),
 		})
 	}
@@ -165,19 +165,19 @@ func (v *view) split(sides [][]*Node) Problem {
 		parts = append(parts, part)
 	}
 	name := productOf(sides[0][0])
-	p.Text = name + " is split: " + strings.Join(parts, " and ") + " each keep their own data"
-	p.Why = "They lost each other for a while. Each side went on, and " + name +
-		" doesn't merge what they have stored since."
+	p.Text = name + " is split: " + strings.Join(parts, " and ") + " have separate copies of the data"
+	p.Why = "The nodes were disconnected for a while. Each side kept running, and " + name +
+		" doesn't merge the changes that they have made since."
 	keep := sides[len(sides)-1]
 	others := slices.Concat(sides[:len(sides)-1]...)
-	p.Fix = "Choose the side to keep. The others lose what they have stored since the split. These commands keep " +
+	p.Fix = "Choose the side to keep. The other nodes will lose their changes since the split. These commands keep " +
 		list(v.shorts(namesOf(keep))) + ". "
 	if name == "RabbitMQ" {
-		p.Fix += "They stop RabbitMQ on all others before the first starts again. If they hang, restart the whole node."
+		p.Fix += "They stop RabbitMQ on all other nodes before starting it again on any of them. If a command hangs, restart that node."
 		p.Run = slices.Concat(onEach("rabbitmqctl -n %s stop_app", others), onEach("rabbitmqctl -n %s start_app", others))
 		return p
 	}
-	p.Fix += "They restart the others, and prevent that these get old data from each other. Then look again."
+	p.Fix += "They restart the other nodes and keep them from loading stale data from each other. Check again afterwards."
 	if names := namesOf(keep); !slices.ContainsFunc(names, func(name string) bool { return !isPlain(name) }) {
 		masters := `"[['` + strings.Join(names, "','") + `']]"`
 		p.Run = slices.Concat(onEach("gonode call %s mnesia set_master_nodes "+masters, others),
@@ -195,11 +195,11 @@ func (v *view) stranger(n, member *Node) Problem {
 		Kind:  KindStranger,
 		Level: Bad,
 		Nodes: []string{n.Name},
-		Text:  short + " has an empty database, and isn't a member of " + name + " on " + other + " any more",
+		Text:  short + " has an empty database, and is no longer in the " + name + " cluster of " + other,
 		Note:  "empty database",
-		Why:   "It has probably lost its disk, so it has started as a cluster of its own.",
-		Fix: "Let " + short + " join again, which deletes what it has stored since. Don't restart " + other +
-			": it has the data.",
+		Why:   "It has probably lost its disk, and has started as a separate cluster.",
+		Fix: "Rejoin " + short + " to the cluster, which deletes any data that it has stored since. Don't restart " + other +
+			", because it holds the data.",
 	}
 	switch name {
 	case "RabbitMQ":

@@ -101,7 +101,7 @@ func TestMajority(t *testing.T) {
 	raft := func(n Node) Node { return database(func(d *Database) { d.Raft = true }, n) }
 	a, b := raft(member("a@h", "rabbit", all, all, "")), raft(member("b@h", "rabbit", all, all, ""))
 	stopped := well("b@h", func(n *Node) { n.Scan.At = now })
-	const text = "RabbitMQ has lost its majority: only a of its 3 nodes runs"
+	const text = "RabbitMQ has lost its majority: only 1 of its 3 nodes is running (a)"
 	require.NotContains(t, texts(Find(Cluster{Nodes: []Node{a, b}})), text)
 	require.Contains(t, texts(Find(Cluster{Nodes: []Node{a}})), text)
 	require.Contains(t, texts(Find(Cluster{Nodes: []Node{a, stopped}})), text)
@@ -125,5 +125,5 @@ func TestRaMajority(t *testing.T) {
 		return well(name, runs("ra", "2"), func(n *Node) { n.Scan.Raft = []RaftGroup{{"store", []string{"a@h", "b@h", "c@h"}}} })
 	}
 	require.Empty(t, Find(Cluster{Nodes: []Node{store("a@h"), store("b@h")}}))
-	require.Equal(t, []string{"bad majority: store has lost its majority: only a of its 3 nodes runs"}, verdicts(store("a@h")))
+	require.Equal(t, []string{"bad majority: store has lost its majority: only 1 of its 3 nodes is running (a)"}, verdicts(store("a@h")))
 }

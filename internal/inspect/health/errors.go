@@ -85,10 +85,10 @@ func loggedErrors(v *view, n *Node) []Problem {
 		many:  "are logging many errors",
 		Note:  rate,
 		Why:   "Requests or jobs are probably failing.",
-		Fix:   "Read the log of the node for the full messages. If they began with a deployment, consider rolling it back.",
+		Fix:   "See the node's log for the full messages. If the errors began with a deployment, consider rolling it back.",
 	}
 	if !isUnusual {
-		p.Why += " This rate is usual for the node."
+		p.Why += " This rate is normal for this node."
 	}
 	var typical Crash
 	votes := map[string]int{}

@@ -173,9 +173,9 @@ func crashes(v *view) (found []Problem) {
 				Kind:  KindCrashes,
 				Level: Bad,
 				Nodes: []string{name},
-				Text:  fmt.Sprintf("%s has been lost %d times in %s", name, times, duration(restartsTime)),
-				many:  "are lost again and again",
-				Note:  fmt.Sprintf("lost %d times", times),
+				Text:  fmt.Sprintf("%s has gone down %d times in %s", name, times, duration(restartsTime)),
+				many:  "keep going down",
+				Note:  fmt.Sprintf("down %d times", times),
 				Why:   "It keeps crashing or being killed and is then restarted, or its connection keeps failing.",
 				Fix:   "Read the end of its log from before the last restart, and check its host for out-of-memory kills and failing probes.",
 			})

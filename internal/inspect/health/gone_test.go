@@ -118,8 +118,8 @@ func TestGone(t *testing.T) {
 // TestRestartLoop counts the losses of a node, also if it comes back with another name.
 func TestRestartLoop(t *testing.T) {
 	for steps, want := range map[string][]string{
-		"0 : a1 a2, 1 : a1, 1 : a1 a2, 2 : a1, 2 : a1 a2, 3 : a1, 3 : a1 a2":       {"a2 has been lost 3 times in 5 minutes"},
-		"0 : a1 a2, 1 : a1 a3, 2 : a1 a4, 3 : a1 a5":                               {"a5 has been lost 3 times in 5 minutes"},
+		"0 : a1 a2, 1 : a1, 1 : a1 a2, 2 : a1, 2 : a1 a2, 3 : a1, 3 : a1 a2":       {"a2 has gone down 3 times in 5 minutes"},
+		"0 : a1 a2, 1 : a1 a3, 2 : a1 a4, 3 : a1 a5":                               {"a5 has gone down 3 times in 5 minutes"},
 		"0 : a1 a2, 1 : a1, 1 : a1 a2, 2 : a1, 2 : a1 a2, 3 : a1, 9 : a1 a2":       {},
 		"0 a2: a1 a2, 1 : a1, 1 a2: a1 a2, 2 : a1, 2 a2: a1 a2, 3 : a1, 3 : a1 a2": {},
 		"0 : a1, 1 : a1 x1, 1 : a1, 2 : a1 x1, 2 : a1, 3 : a1 x1, 3 : a1":          {},

@@ -49,7 +49,7 @@ type Table struct {
 // part is a part of the memory of a node.
 type part struct {
 	kind  string
-	name  string
+	name  string        // precedes the word "memory"
 	least time.Duration // for which it has to grow
 	size  func(Pulse) int64
 	owner func(*Inside) string // completes the sentence
@@ -59,27 +59,27 @@ type part struct {
 var memoryParts = []part{
 	{
 		kind:  KindTables,
-		name:  "ETS tables",
+		name:  "ETS",
 		size:  func(p Pulse) int64 { return p.Tables },
 		owner: (*Inside).largestTable,
-		fix:   "Look for entries that are never deleted, such as those of a cache without a limit.",
+		fix:   "Look for entries that are never deleted, such as those of an unbounded cache.",
 	},
 	{
 		kind:  KindGrowth,
-		name:  "Binaries",
+		name:  "Binary",
 		least: burstTime,
 		size:  func(p Pulse) int64 { return p.Binaries },
 		owner: func(in *Inside) string { return in.holder(func(p Process) int64 { return p.Binaries }) },
-		fix: "Look for binaries that a process or a table keeps. A small part of a binary keeps all of it, unless " +
-			"binary:copy/1 makes it one of its own.",
+		fix: "Look for binaries that a process or a table holds on to. A sub-binary keeps the whole original binary alive, unless " +
+			"you copy it with binary:copy/1.",
 	},
 	{
 		kind:  KindGrowth,
-		name:  "Processes",
+		name:  "Process",
 		least: burstTime,
 		size:  func(p Pulse) int64 { return p.Heaps },
 		owner: func(in *Inside) string { return in.holder(func(p Process) int64 { return p.Memory }) },
-		fix:   "Look for a state or a mailbox that only grows, and for processes that never end.",
+		fix:   "Look for process state or mailboxes that keep growing, and for processes that never exit.",
 	},
 }
 
@@ -87,7 +87,7 @@ func (in *Inside) largestTable() string {
 	if len(in.Tables) == 0 {
 		return ""
 	}
-	return "; the largest is " + Module(in.Tables[0].Name) + ", which belongs to " + Module(in.Tables[0].Owner)
+	return "; the largest table is " + Module(in.Tables[0].Name) + ", owned by " + Module(in.Tables[0].Owner)
 }
 
 // holder names the process that holds the most of something, unless that is too little to be the cause.
@@ -111,7 +111,7 @@ func growth(v *view, n *Node) []Problem {
 		if rate == 0 {
 			continue
 		}
-		text := fmt.Sprintf("%s of %s grow by %s a second", part.name, v.short[n.Name], size(int64(rate)))
+		text := fmt.Sprintf("%s memory on %s is growing by %s a second", part.name, v.short[n.Name], size(int64(rate)))
 		if n.Inside != nil {
 			text += part.owner(n.Inside)
 		}
@@ -119,9 +119,9 @@ func growth(v *view, n *Node) []Problem {
 			Kind:  part.kind,
 			Level: badIf(n.fullIn(rate) < imminent && last.Memory > n.Scan.Free),
 			Text:  text,
-			many:  "need more and more memory: " + part.name + " grow fast",
-			Note:  "memory grows",
-			Why:   "If that goes on, its memory is full in " + duration(n.fullIn(rate)) + ".",
+			many:  "are running out of memory: " + part.name + " memory is growing quickly",
+			Note:  "memory growth",
+			Why:   "At this rate, the node will run out of memory in " + duration(n.fullIn(rate)) + ".",
 			Fix:   part.fix,
 			Run:   command("gonode top %s --sort memory", n.Name),
 		})

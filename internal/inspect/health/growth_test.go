@@ -18,9 +18,9 @@ func TestGrowth(t *testing.T) {
 		inside    *Inside
 		want      []string
 	}{
-		{"a leak", []int64{0, 50, 100, 150, 200, 250}, mailer, []string{"Binaries of a grow by 10 MB a second; Shop.Mailer holds 550 MB"}},
-		{"a leak below garbage", []int64{0, 130, 100, 230, 200, 330}, nil, []string{"Binaries of a grow by 10 MB a second"}},
-		{"nobody holds much", []int64{0, 50, 100}, crowd, []string{"Binaries of a grow by 10 MB a second"}},
+		{"a leak", []int64{0, 50, 100, 150, 200, 250}, mailer, []string{"Binary memory on a is growing by 10 MB a second; Shop.Mailer holds 550 MB"}},
+		{"a leak below garbage", []int64{0, 130, 100, 230, 200, 330}, nil, []string{"Binary memory on a is growing by 10 MB a second"}},
+		{"nobody holds much", []int64{0, 50, 100}, crowd, []string{"Binary memory on a is growing by 10 MB a second"}},
 		{"garbage", []int64{0, 300, 10, 400, 5, 500}, mailer, []string{}},
 		{"filled once", []int64{0, 0, 500, 500, 500, 500}, mailer, []string{}},
 		{"room for hours", []int64{0, 6, 12, 18, 24, 30}, mailer, []string{}},

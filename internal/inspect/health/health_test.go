@@ -60,22 +60,22 @@ func sampled(samples ...Sample) func(*Node) {
 func TestSick(t *testing.T) {
 	found := Find(recorded(t, "testdata/sick.json"))
 	require.Equal(t, []string{
-		"stuck1 is connected, but doesn't answer",
+		"stuck1 is connected but isn't responding",
 		"db3@127.0.0.1 is missing",
-		"full1 has 27,894 of at most 30,000 atoms",
-		"full1 has 906 of at most 1,024 processes",
-		"full1 has 859 of at most 1,024 ports",
-		"Mnesia is split: db1 and db2 each keep their own data",
-		"RabbitMQ on web1 blocks all publishers: it lacks memory",
-		"web1 runs without shop, which has stopped after an error",
-		"20,000 messages on web1 wait for Shop.Orders",
-		"db1 can't send to stuck1 fast enough: 9 processes wait",
+		"full1 is using 27,894 of its 30,000 atoms",
+		"full1 is using 906 of its 1,024 processes",
+		"full1 is using 859 of its 1,024 ports",
+		"Mnesia is split: db1 and db2 have separate copies of the data",
+		"RabbitMQ on web1 is blocking all publishers: it is low on memory",
+		"Application shop on web1 has stopped after an error",
+		"Shop.Orders on web1 has 20,000 messages in its mailbox",
+		"db1 can't send to stuck1 fast enough: 9 processes are blocked",
 		"busy1 and full1 aren't connected",
-		"ETS tables of web1 grow by 29 MB a second; the largest is sessions, which belongs to Shop.Sessions",
-		"The disk of db1 at /data is almost full",
-		"The host of db2 has hardly any free memory",
-		"busy1 is overloaded: 9 processes wait for 1 scheduler",
-		"db1 runs mail 1.1.0, and db2 1.2.0",
+		"ETS memory on web1 is growing by 29 MB a second; the largest table is sessions, owned by Shop.Sessions",
+		"The disk at /data on db1 is almost full",
+		"The host of db2 is low on memory",
+		"busy1 is overloaded: 9 processes are waiting for 1 scheduler",
+		"db1 runs mail 1.1.0, but db2 runs 1.2.0",
 	}, texts(found))
 	for _, p := range found {
 		require.NotEmpty(t, p.Why, p.Text)
@@ -97,7 +97,7 @@ func TestHealthy(t *testing.T) {
 	for _, file := range files {
 		c := recorded(t, file)
 		require.Empty(t, texts(Find(c)), file)
-		require.Regexp(t, "^(All|The node answers)", checked(c), file)
+		require.Regexp(t, "^(All|The node is responding)", checked(c), file)
 	}
 }
 
@@ -105,14 +105,14 @@ func TestHealthy(t *testing.T) {
 func TestCheckedWithGap(t *testing.T) {
 	apart := Cluster{Nodes: []Node{well("a@h"), well("b@h")}}
 	apart.Gaps = GapsOf(apart.Nodes, now)
-	require.Regexp(t, "^All 2 nodes answer. Checked: limits, ", checked(apart))
+	require.Regexp(t, "^All 2 nodes are responding. Checked: limits, ", checked(apart))
 
 	together := Cluster{Nodes: []Node{
 		well("a@h", func(n *Node) { n.Sees = []string{"b@h"} }),
 		well("b@h", func(n *Node) { n.Sees = []string{"a@h"} }),
 	}}
 	together.Gaps = GapsOf(together.Nodes, now)
-	require.Regexp(t, "^All 2 nodes answer and see each other. Checked: limits, ", checked(together))
+	require.Regexp(t, "^All 2 nodes are responding and connected to each other. Checked: limits, ", checked(together))
 }
 
 var now = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
@@ -169,23 +169,23 @@ func TestRules(t *testing.T) {
 		{"a node that has answered nothing yet", []Node{{Name: "a@h"}}, nil},
 		{"a single answer is late", []Node{well("a@h", each(func(i int, p *Pulse) { p.Silent = i == 2 }))}, nil},
 		{"two answers are missing", []Node{well("a@h", each(func(i int, p *Pulse) { p.Silent = i > 0 }))},
-			[]string{"a is connected, but doesn't answer"}},
+			[]string{"a is connected but isn't responding"}},
 		{"many nodes have the same problem", []Node{
 			well("a@h", each(func(i int, p *Pulse) { p.Silent = true })), well("b@h", each(func(i int, p *Pulse) { p.Silent = true })),
 			well("c@h", each(func(i int, p *Pulse) { p.Silent = true })),
-		}, []string{"a, b and c are connected, but don't answer"}},
+		}, []string{"a, b and c are connected but aren't responding"}},
 		{"at the limit", []Node{well("a@h", each(func(_ int, p *Pulse) { p.Atoms = Usage{80, 100} }))}, nil},
 		{"over the limit", []Node{well("a@h", each(func(_ int, p *Pulse) { p.Atoms = Usage{81, 100} }))},
-			[]string{"a has 81 of at most 100 atoms"}},
+			[]string{"a is using 81 of its 100 atoms"}},
 		{"a container is full", []Node{well("a@h", func(n *Node) { n.Scan.Container = Usage{950e6, 1e9} })},
-			[]string{"a uses 950 MB of the 1.0 GB that its container may have"}},
+			[]string{"a is using 950 MB of its container's 1.0 GB memory limit"}},
 		{"busy for a moment", []Node{well("a@h", each(func(i int, p *Pulse) { p.Waiting = int64(i * 9) }))}, nil},
 		{"busy all the time", []Node{well("a@h", each(func(i int, p *Pulse) { p.Waiting = int64(4 + i) }))},
-			[]string{"a is overloaded: 4 processes wait for 2 schedulers"}},
+			[]string{"a is overloaded: 4 processes are waiting for 2 schedulers"}},
 		{"tables that were filled once", []Node{well("a@h", each(func(i int, p *Pulse) { p.Tables = int64(min(i, 1)) * 1e9 }))}, nil},
 		{"tables that grow slowly", []Node{well("a@h", each(func(i int, p *Pulse) { p.Tables = int64(i) * 2e6 }))}, nil},
 		{"tables that grow fast", []Node{well("a@h", each(func(i int, p *Pulse) { p.Tables = int64(i) * 20e6 }))},
-			[]string{"ETS tables of a grow by 20 MB a second"}},
+			[]string{"ETS memory on a is growing by 20 MB a second"}},
 		{"binaries that have grown for a moment", []Node{well("a@h", each(func(i int, p *Pulse) { p.Binaries = int64(i) * 20e6 }))}, nil},
 		{"two clocks", []Node{well("a@h"), well("b@h", each(func(_ int, p *Pulse) { p.Clock = 7 * time.Second }))},
 			[]string{"The clocks of a and b differ by 7 s"}},
@@ -197,19 +197,19 @@ func TestRules(t *testing.T) {
 		{"a deployment", []Node{
 			well("web1@h", runs("shop", "1"), runs("ecto", "3")), well("web2@h", runs("shop", "2"), runs("ecto", "4")),
 			well("web3@h", runs("shop", "2"), runs("ecto", "4")), well("jobs1@h", runs("shop", "3")),
-		}, []string{"web1 runs shop 1, and 2 others 2"}},
+		}, []string{"web1 runs shop 1, but 2 other nodes run 2"}},
 		{"an upgrade of Erlang", []Node{well("web1@h"), well("web2@h", func(n *Node) { n.Scan.Release = "28" })},
-			[]string{"web1 runs Erlang/OTP 27, and web2 28"}},
+			[]string{"web1 runs Erlang/OTP 27, but web2 runs 28"}},
 		{"a database", []Node{well("a@h", shares("a@h b@h", "a@h b@h")), well("b@h", shares("b@h a@h", "a@h b@h"))}, nil},
 		{"two databases", []Node{well("a@h", shares("a@h", "a@h")), well("b@h", shares("b@h", "b@h"))}, nil},
 		{"a split database", []Node{
 			well("a@h", shares("a@h b@h", "a@h b@h c@h"), runs("rabbit", "4")), well("b@h", shares("b@h a@h", "a@h b@h c@h")),
 			well("c@h", shares("c@h", "a@h b@h c@h"), runs("rabbit", "4")),
-		}, []string{"RabbitMQ is split: c and the 2 other nodes each keep their own data"}},
+		}, []string{"RabbitMQ is split: c and the 2 other nodes have separate copies of the data"}},
 		{"a database lacks a node", []Node{well("a@h", shares("a@h", "a@h b@far"))}, []string{"b@far is missing"}},
 		{"a node isn't connected", []Node{{Name: "a@far", Missing: "connection refused"}}, []string{"a@far is missing"}},
 		{"a mailbox", []Node{well("a@h", sampled(Sample{Mailboxes: []Mailbox{{Messages: 10000, Name: "x"}, {Messages: 9999}}}))},
-			[]string{"10,000 messages on a wait for x"}},
+			[]string{"x on a has 10,000 messages in its mailbox"}},
 	} {
 		want := tt.want
 		if want == nil {
@@ -239,10 +239,10 @@ func TestShortOfCPU(t *testing.T) {
 		cpus float64
 		want string
 	}{
-		{1900 * time.Millisecond, 0, "There is more to do than its CPUs can handle"},
-		{1900 * time.Millisecond, 4, "There is more to do than its CPUs can handle"},
-		{480 * time.Millisecond, 0.5, "Its container may use only 0.5 CPUs"},
-		{400 * time.Millisecond, 0, "It gets only 20 % of the CPU time"},
+		{1900 * time.Millisecond, 0, "It has more work than its CPUs can handle"},
+		{1900 * time.Millisecond, 4, "It has more work than its CPUs can handle"},
+		{480 * time.Millisecond, 0.5, "Its container is limited to 0.5 CPUs"},
+		{400 * time.Millisecond, 0, "It gets only 20% of the CPU time"},
 	} {
 		node := well("a@h", each(func(i int, p *Pulse) {
 			p.Waiting = 100
@@ -305,7 +305,7 @@ func TestMany(t *testing.T) {
 		})))
 	}
 	require.Equal(t, []string{
-		"web0, web1 and 998 others are near their limits of atoms", "web0, web1 and 998 others are overloaded",
+		"web0, web1 and 998 others are running out of atoms", "web0, web1 and 998 others are overloaded",
 	}, shown(c))
 	require.Len(t, Find(c), 2000, "only the dashboard merges them")
 }
@@ -322,8 +322,8 @@ func TestLimitTrends(t *testing.T) {
 	atoms := func(used, perSecond int64) Node {
 		return well("a@h", each(func(i int, p *Pulse) { p.Atoms = Usage{used + int64(i-2)*perSecond, 1000000} }))
 	}
-	require.Equal(t, []string{"bad atoms: a has 610,000 of at most 1,000,000 atoms"}, verdicts(atoms(610000, 8000)))
-	require.Equal(t, []string{"warn atoms: a has 610,000 of at most 1,000,000 atoms"}, verdicts(atoms(610000, 500)))
+	require.Equal(t, []string{"bad atoms: a is using 610,000 of its 1,000,000 atoms"}, verdicts(atoms(610000, 8000)))
+	require.Equal(t, []string{"warn atoms: a is using 610,000 of its 1,000,000 atoms"}, verdicts(atoms(610000, 500)))
 	require.Empty(t, verdicts(atoms(610000, 0)))
 	require.Empty(t, verdicts(atoms(30000, 8000)), "it is loading its modules")
 
@@ -368,8 +368,8 @@ func TestControlCharacters(t *testing.T) {
 		n.Scan.Reports = []Report{{From: "EMQX", Name: "größe\r", About: "\x1b[31mfailed\nok\u202e"}}
 	})
 	p := Find(Cluster{Nodes: []Node{n}})[0]
-	require.Equal(t, `EMQX on a has set the alarm größe\r`, p.Text)
-	require.Equal(t, `Its description: \x1b[31mfailed\nok\u202e`, p.Why)
+	require.Equal(t, `EMQX on a has raised the alarm größe\r`, p.Text)
+	require.Equal(t, `Description: \x1b[31mfailed\nok\u202e`, p.Why)
 	require.Equal(t, "Shop.Orders.init/1 lists:seq/2", SourceName("'Elixir.Shop.Orders':init/1")+" "+SourceName("lists:seq/2"))
 }
 

@@ -28,7 +28,7 @@ func overload(v *view, n *Node) []Problem {
 	return []Problem{{
 		Kind:  KindOverload,
 		Level: badIf(least.Waiting >= badlyOverloaded*least.Schedulers),
-		Text: fmt.Sprintf("%s is overloaded: %s wait for %s", v.short[n.Name],
+		Text: fmt.Sprintf("%s is overloaded: %s are waiting for %s", v.short[n.Name],
 			several(least.Waiting, "process", "processes"), several(least.Schedulers, "scheduler", "schedulers")),
 		many: "are overloaded",
 		Note: "overloaded",
@@ -49,12 +49,12 @@ func (n *Node) shortOfCPU(pulses []Pulse) (why, fix string) {
 	}
 	switch {
 	case first.CPU > 0 && used < available/2:
-		return fmt.Sprintf("It gets only %.0f %% of the CPU time that it could use. Other programs on its host use the rest.",
+		return fmt.Sprintf("It gets only %.0f%% of the CPU time that it could use. Other programs on its host use the rest.",
 			100*used/available), "Check the other programs on its host, or the other virtual machines."
 	case isLimited:
-		return fmt.Sprintf("Its container may use only %.2g CPUs, and there is more to do.", available),
+		return fmt.Sprintf("Its container is limited to %.2g CPUs, which isn't enough for its load.", available),
 			"Raise the CPU limit, or see which processes are the busiest."
 	}
-	return "There is more to do than its CPUs can handle, so all its responses are late.",
+	return "It has more work than its CPUs can handle, so all its responses are delayed.",
 		"See which processes are the busiest."
 }

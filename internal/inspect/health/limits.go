@@ -24,7 +24,7 @@ type limit struct {
 var fixedLimits = []limit{
 	{KindAtoms, func(p Pulse) Usage { return p.Atoms }, "At the limit, the node crashes. Atoms are never freed.",
 		"Restart the node soon, and look for code that creates atoms from input, such as binary_to_atom or String.to_atom."},
-	{KindProcesses, func(p Pulse) Usage { return p.Processes }, "At the limit, no process can start.",
+	{KindProcesses, func(p Pulse) Usage { return p.Processes }, "At the limit, the node can't spawn processes.",
 		"Look for processes that are started faster than they exit, or that never exit."},
 	{KindPorts, func(p Pulse) Usage { return p.Ports }, "At the limit, the node can't open connections.",
 		"Look for clients that stay connected, and for sockets that are never closed."},
@@ -64,7 +64,7 @@ func limits(v *view, n *Node) (found []Problem) {
 		}
 		p := v.nearLimit(n, l.usage(last), l.kind, Problem{Kind: l.kind, Level: level, Why: l.why, Fix: l.fix})
 		if fullIn > 0 {
-			p.Why += " At the current rate, it is reached in " + duration(fullIn) + "."
+			p.Why += " At the current rate, the limit will be reached in " + duration(fullIn) + "."
 		}
 		found = append(found, p)
 	}
@@ -79,15 +79,15 @@ func files(v *view, n *Node) []Problem {
 	return []Problem{v.nearLimit(n, n.Scan.Files, "open files", Problem{
 		Kind:  KindFiles,
 		Level: Bad,
-		Why:   "Sockets count as files. At the limit, nobody can connect, not even other nodes.",
-		Fix:   "Look for connections that are never closed, or raise the limit (LimitNOFILE of systemd, or ulimit -n).",
+		Why:   "Sockets count as files. At the limit, neither clients nor other nodes can connect.",
+		Fix:   "Look for connections that are never closed, or raise the limit (LimitNOFILE in systemd, or ulimit -n).",
 	})}
 }
 
 // nearLimit completes the problem of a node that is running out of something, and names who holds most of it.
 func (v *view) nearLimit(n *Node, u Usage, what string, p Problem) Problem {
-	p.Text = fmt.Sprintf("%s has %s of at most %s %s", v.short[n.Name], count(u.Used), count(u.Limit), what)
-	p.many = "are near their limits of " + what
+	p.Text = fmt.Sprintf("%s is using %s of its %s %s", v.short[n.Name], count(u.Used), count(u.Limit), what)
+	p.many = "are running out of " + what
 	p.Note = fmt.Sprintf("%d%% of its %s", 100*u.Used/u.Limit, what)
 	switch in := n.Inside; {
 	case in == nil || p.Kind == KindAtoms:
@@ -108,7 +108,7 @@ func memory(v *view, n *Node) []Problem {
 	return []Problem{{
 		Kind:  KindMemory,
 		Level: Bad,
-		Text:  fmt.Sprintf("%s uses %s of the %s that its container may have", v.short[n.Name], size(u.Used), size(u.Limit)),
+		Text:  fmt.Sprintf("%s is using %s of its container's %s memory limit", v.short[n.Name], size(u.Used), size(u.Limit)),
 		many:  "are near the memory limits of their containers",
 		Note:  fmt.Sprintf("%d%% of its memory", 100*u.Used/u.Limit),
 		Why:   "At the limit, the node is killed.",

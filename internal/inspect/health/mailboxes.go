@@ -33,18 +33,18 @@ type activity struct {
 
 // waitActivities has the more specific ones first.
 var waitActivities = []activity{
-	{functions: []string{"Elixir.DBConnection.Holder:checkout"}, does: "waits for a free connection to a database",
+	{functions: []string{"Elixir.DBConnection.Holder:checkout"}, does: "is waiting for a database connection from the pool",
 		fix: "Check that the database is up, look for slow queries, or enlarge the pool."},
-	{functions: []string{"Elixir.NimblePool:checkout", "poolboy:"}, does: "waits for a free connection of a pool",
+	{functions: []string{"Elixir.NimblePool:checkout", "poolboy:"}, does: "is waiting for a connection from a pool",
 		fix: "Find out what keeps the pool busy, such as a slow server, or enlarge the pool."},
-	{functions: []string{"httpc:", "Elixir.Finch.", "Elixir.Mint.", "hackney", "gun:await"}, does: "waits for data from the network",
+	{functions: []string{"httpc:", "Elixir.Finch.", "Elixir.Mint.", "hackney", "gun:await"}, does: "is waiting for data from the network",
 		fix: "Check the server that it talks to."},
 	{functions: []string{"prim_inet:", "gen_tcp", "prim_socket:", "socket:", "ssl:", "tls_", "ssl_gen_statem:", "gen_udp:"},
-		does: "waits for data from the network", fix: "Check the server that it talks to.", mayIdle: true},
-	{functions: []string{"prim_file:", "file:", "file_io_server:"}, does: "waits for a disk", fix: "Check the disk of the host."},
-	{functions: []string{"gen:do_call", "gen:call", "gen_server:call", "erpc:call", "rpc:call"}, does: "waits for a reply from another process",
+		does: "is waiting for data from the network", fix: "Check the server that it talks to.", mayIdle: true},
+	{functions: []string{"prim_file:", "file:", "file_io_server:"}, does: "is waiting for disk I/O", fix: "Check the host's disks."},
+	{functions: []string{"gen:do_call", "gen:call", "gen_server:call", "erpc:call", "rpc:call"}, does: "is waiting for a reply from another process",
 		fix: "Check the process that it calls.", isCall: true},
-	{functions: []string{"timer:sleep", "Elixir.Process:sleep"}, does: "sleeps, and handles no messages meanwhile",
+	{functions: []string{"timer:sleep", "Elixir.Process:sleep"}, does: "is sleeping instead of handling messages",
 		fix: "Check the code that sleeps."},
 }
 
@@ -142,9 +142,9 @@ func mailboxes(v *view, n *Node) (found []Problem) {
 		found = append(found, Problem{
 			Kind:  KindMailbox,
 			Level: badIf(isBad),
-			Text:  several(m.Messages, "message on "+where+" waits for ", "messages on "+where+" wait for ") + Module(m.Name),
-			many:  "have processes that don't keep up with their messages",
-			Note:  count(m.Messages) + " waiting",
+			Text:  Module(m.Name) + " on " + where + " has " + several(m.Messages, "message", "messages") + " in its mailbox",
+			many:  "have processes that can't keep up with their messages",
+			Note:  count(m.Messages) + " queued",
 			Why:   why,
 			Stack: frames(cause.Stack),
 			Fix:   fix,
@@ -162,9 +162,9 @@ func (m *Mailbox) isDeadlocked() bool {
 func explain(m Mailbox) (why, fix string, cause Mailbox) {
 	why, cause = Module(m.Name), m
 	for _, cause = range m.chain() {
-		why += " waits for a reply from " + Module(cause.Name)
+		why += " is waiting for a reply from " + Module(cause.Name)
 		if cause.Name == m.Name {
-			return why + " itself, so neither can proceed.", "Restart " + Module(m.Name) + ". Two processes must not call each other.", m
+			return why + ". This is a deadlock.", "Restart " + Module(m.Name) + ". Two processes must not call each other.", m
 		}
 		why += ", which"
 	}
@@ -175,11 +175,11 @@ func explain(m Mailbox) (why, fix string, cause Mailbox) {
 	case cause.Name != m.Name && len(cause.Stack) == 0: // it runs on another node, hibernates, or has just exited
 		does, fix = "hasn't replied", "Check "+Module(cause.Name)+"."
 	case cause.Name != m.Name && cause.Waits && cause.isInFunction("gen_server:loop", "gen_statem:loop"):
-		does, fix = "has taken the request but not replied, like an exhausted pool", "Find out what "+Module(cause.Name)+" is waiting for."
+		does, fix = "has received the request but hasn't replied, as an exhausted pool would", "Find out what "+Module(cause.Name)+" is waiting for."
 	case len(cause.Stack) == 0 || cause.isInFunction("gen_server:loop", "gen_statem:loop", "gen_event:fetch_msg"):
-		does, fix = "gets messages faster than it handles them", "Send it fewer messages, or spread its work over several processes."
+		does, fix = "is receiving messages faster than it can handle them", "Send it fewer messages, or spread its work over several processes."
 	case cause.Waits:
-		does, fix = "waits for one particular message, and skips all others", "Check its code to see what it is waiting for."
+		does, fix = "is waiting for a specific message and ignoring all others", "Check its code to see what it is waiting for."
 	}
 	return why + " " + does + ".", fix, cause
 }

@@ -10,25 +10,25 @@ import (
 // TestExplain says what a process does, from its stack.
 func TestExplain(t *testing.T) {
 	for stack, want := range map[string]string{
-		"prim_inet:recv0/3 Elixir.Shop.Pay:charge/2":                                       "waits for data from the network",
-		"gen:do_call/4 gen_statem:call_dirty/4 ssl_gen_statem:call/2 Elixir.Shop.Pay:f/1":  "waits for data from the network",
-		"httpc:handle_answer/5 Elixir.Shop.Pay:charge/2":                                   "waits for data from the network",
-		"Elixir.DBConnection.Holder:checkout_call/5 Elixir.DBConnection.Holder:checkout/2": "waits for a free connection to a database",
-		"Elixir.NimblePool:checkout!/4 Elixir.Finch.HTTP1.Pool:request/6":                  "waits for a free connection of a pool",
-		"Elixir.Finch.HTTP2.Pool:response_waiting_loop/5":                                  "waits for data from the network",
-		"gen:do_call/4 gen_server:call/3":                                                  "waits for a reply from another process",
-		"gen_server:loop/7 proc_lib:init_p/5":                                              "gets messages faster than it handles them",
-		"timer:sleep/1":                                                                    "sleeps",
-		"Elixir.Process:sleep/1 Elixir.Shop.Orders:handle_info/2":                          "sleeps",
+		"prim_inet:recv0/3 Elixir.Shop.Pay:charge/2":                                       "is waiting for data from the network",
+		"gen:do_call/4 gen_statem:call_dirty/4 ssl_gen_statem:call/2 Elixir.Shop.Pay:f/1":  "is waiting for data from the network",
+		"httpc:handle_answer/5 Elixir.Shop.Pay:charge/2":                                   "is waiting for data from the network",
+		"Elixir.DBConnection.Holder:checkout_call/5 Elixir.DBConnection.Holder:checkout/2": "is waiting for a database connection from the pool",
+		"Elixir.NimblePool:checkout!/4 Elixir.Finch.HTTP1.Pool:request/6":                  "is waiting for a connection from a pool",
+		"Elixir.Finch.HTTP2.Pool:response_waiting_loop/5":                                  "is waiting for data from the network",
+		"gen:do_call/4 gen_server:call/3":                                                  "is waiting for a reply from another process",
+		"gen_server:loop/7 proc_lib:init_p/5":                                              "is receiving messages faster than it can handle them",
+		"timer:sleep/1":                                                                    "is sleeping",
+		"Elixir.Process:sleep/1 Elixir.Shop.Orders:handle_info/2":                          "is sleeping",
 		"Elixir.Shop.Orders:sum/1":                                                         "is busy",
-		"":                                                                                 "gets messages faster than it handles them",
+		"":                                                                                 "is receiving messages faster than it can handle them",
 	} {
 		why, fix, _ := explain(Mailbox{Name: "Elixir.Shop.Orders", Stack: strings.Fields(stack)})
 		require.Contains(t, why, "Shop.Orders "+want)
 		require.NotEmpty(t, fix)
 	}
 	why, _, _ := explain(Mailbox{Name: "x", Stack: []string{"x:loop/1"}, Waits: true})
-	require.Contains(t, why, "skips all others")
+	require.Contains(t, why, "ignoring all others")
 }
 
 // TestExplainCalls follows a process to the one that causes it to wait.
@@ -36,22 +36,22 @@ func TestExplainCalls(t *testing.T) {
 	calls := []string{"gen:do_call/4", "gen_server:call/3"}
 	sleeps := []string{"timer:sleep/1", "pay:charge/1"}
 	for want, next := range map[string][]Mailbox{
-		"orders waits for a reply from pay, which sleeps, and handles no messages meanwhile.": {{Name: "pay", Stack: sleeps}},
-		"orders waits for a reply from stock, which waits for a reply from pay, which sleeps, and handles no messages meanwhile.": {
+		"orders is waiting for a reply from pay, which is sleeping instead of handling messages.": {{Name: "pay", Stack: sleeps}},
+		"orders is waiting for a reply from stock, which is waiting for a reply from pay, which is sleeping instead of handling messages.": {
 			{Name: "stock", Stack: calls}, {Name: "pay", Stack: sleeps},
 		},
-		"orders waits for a reply from pay, which waits for data from the network.": {
+		"orders is waiting for a reply from pay, which is waiting for data from the network.": {
 			{Name: "pay", Stack: []string{"gen:do_call/4", "ssl_gen_statem:call/2"}}, {Name: "<0.173.0>", Stack: []string{"gen_statem:loop/3"}},
 		},
-		"orders waits for a reply from pay on b@h, which hasn't replied.": {{Name: "pay on b@h"}},
-		"orders waits for a reply from pay, which waits for a reply from orders itself, so neither can proceed.": {
+		"orders is waiting for a reply from pay on b@h, which hasn't replied.": {{Name: "pay on b@h"}},
+		"orders is waiting for a reply from pay, which is waiting for a reply from orders. This is a deadlock.": {
 			{Name: "pay", Stack: calls}, {Name: "orders", Stack: calls},
 		},
 	} {
 		why, fix, cause := explain(Mailbox{Name: "orders", Stack: calls, Waits: true, Calls: next})
 		require.Equal(t, want, why)
 		require.NotEmpty(t, fix)
-		if strings.Contains(want, "sleeps") {
+		if strings.Contains(want, "is sleeping") {
 			require.Equal(t, sleeps, cause.Stack)
 		}
 	}
@@ -87,7 +87,7 @@ func TestMailboxesOfOneNode(t *testing.T) {
 	}}
 	node := well("a@h", sampled(s, s, s))
 	require.Equal(t, []string{
-		"300 messages on a wait for orders", "2 messages on a wait for mailer", "1 message on a waits for stock",
+		"orders on a has 300 messages in its mailbox", "mailer on a has 2 messages in its mailbox", "stock on a has 1 message in its mailbox",
 	}, texts(Find(Cluster{Nodes: []Node{node}})))
 }
 

@@ -38,8 +38,8 @@ func majority(v *view) (found []Problem) {
 			Kind:  KindMajority,
 			Level: Bad,
 			Nodes: running,
-			Text: fmt.Sprintf("%s has lost its majority: only %s of its %d nodes %s", name, list(v.shorts(running)), len(members),
-				plural(len(running), "runs", "run")),
+			Text: fmt.Sprintf("%s has lost its majority: only %d of its %d nodes %s running (%s)", name, len(running), len(members),
+				plural(len(running), "is", "are"), list(v.shorts(running))),
 			Note: "no majority",
 			Why:  why + " until more than half of the nodes are running.",
 			Fix:  "Start " + name + " on " + list(v.shorts(lost)) + ".",
@@ -54,7 +54,7 @@ func majority(v *view) (found []Problem) {
 			check("RabbitMQ", "rabbit", d.Known, "Quorum queues and streams are unavailable")
 		}
 		for _, g := range n.Scan.Raft {
-			check(g.Name, "ra", g.Members, "This cluster of Ra or Khepri accepts no writes")
+			check(g.Name, "ra", g.Members, "This Ra or Khepri cluster can't accept writes")
 		}
 	}
 	return found

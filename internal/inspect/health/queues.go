@@ -32,17 +32,15 @@ func queues(v *view, n *Node) []Problem {
 		p := Problem{Kind: KindQueue, Level: Warn, many: "have long queues"}
 		switch {
 		case q.Ready >= LongQueue && q.Consumers == 0:
-			p.Text = count(q.Ready) + " messages on " + v.short[n.Name] + " wait in the queue " + name +
-				", which has no consumer"
+			p.Text = "Queue " + name + " on " + v.short[n.Name] + " has " + count(q.Ready) + " messages and no consumer"
 			p.Note = count(q.Ready) + " in a queue"
-			p.Why = "They fill the disk of RabbitMQ. When it has too little space, no client can publish."
+			p.Why = "The messages are filling up the disk. When disk space runs low, RabbitMQ blocks all publishers."
 			p.Fix = "Start the program that should consume them. If there is none, delete the queue, or limit its length."
 		case q.Unacknowledged >= LongQueue:
-			p.Text = count(q.Unacknowledged) + " messages of the queue " + name + " on " + v.short[n.Name] +
-				" aren't acknowledged"
+			p.Text = "Queue " + name + " on " + v.short[n.Name] + " has " + count(q.Unacknowledged) + " unacknowledged messages"
 			p.Note = count(q.Unacknowledged) + " unacknowledged"
-			p.Why = "Consumers have got them, but haven't said that they are done. If they disconnect, others get them again."
-			p.Fix = "See whether the consumers are stuck, or never acknowledge. Set a prefetch limit for them."
+			p.Why = "Consumers have received the messages but haven't acknowledged them. If a consumer disconnects, its messages are redelivered."
+			p.Fix = "Check whether the consumers are stuck or never send acknowledgments. Set a prefetch limit for them."
 		default:
 			continue
 		}

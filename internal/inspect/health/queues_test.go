@@ -16,7 +16,7 @@ func TestQueues(t *testing.T) {
 		}
 	})
 	require.Equal(t, []string{
-		"300,000 messages on a wait in the queue orders (virtual host shop), which has no consumer",
-		"83,000 messages of the queue mail on a aren't acknowledged",
+		"Queue orders (virtual host shop) on a has 300,000 messages and no consumer",
+		"Queue mail on a has 83,000 unacknowledged messages",
 	}, texts(Find(Cluster{Nodes: []Node{n}})))
 }

@@ -29,40 +29,40 @@ func reports(v *view, n *Node) []Problem {
 		p := Problem{
 			Kind:  KindReport,
 			Level: Warn,
-			Text:  r.From + " on " + short + " has set the alarm " + r.Name,
-			many:  "have the alarm " + r.Name + " of " + r.From,
+			Text:  r.From + " on " + short + " has raised the alarm " + r.Name,
+			many:  "have raised the " + r.From + " alarm " + r.Name,
 			Note:  r.Name,
 			Why:   "The alarm has no description.",
-			Fix:   "Look for its name in the documentation of " + r.From + ", or of the application that sets it.",
+			Fix:   "Look up the alarm in the documentation of " + r.From + ", or of the application that raises it.",
 		}
 		if r.About != "" {
-			p.Why = "Its description: " + r.About
+			p.Why = "Description: " + r.About
 		}
 		disk, isDisk := strings.CutPrefix(r.Name, "{disk_almost_full,")
 		switch {
 		case r.Name == "file_descriptor_limit":
 			p.Level = Bad
-			p.Text = "RabbitMQ on " + short + " accepts no new connections: it has too many open files"
+			p.Text = "RabbitMQ on " + short + " isn't accepting new connections: it has too many open files"
 			p.Note = "too many open files"
-			p.Why = "Each connection and each queue needs some."
-			p.Fix = "Raise the limit of open files, or look for clients that open connections and don't close them."
+			p.Why = "Every connection and every queue uses file descriptors."
+			p.Fix = "Raise the open file limit, or look for clients that open connections and don't close them."
 		case isDisk:
-			p.Text = "The disk of " + short + " at " + strings.Trim(disk, `"}`) + " is almost full"
+			p.Text = "The disk at " + strings.Trim(disk, `"}`) + " on " + short + " is almost full"
 			p.Note = "disk almost full"
-			p.Why = "Erlang reports a disk of which more than 80 % is used, unless os_mon is configured otherwise."
+			p.Why = "By default, os_mon raises this alarm when a disk is more than 80% full."
 			p.Fix = "Free disk space."
 		case r.Name == "system_memory_high_watermark" && n.Scan.HostMemory.Limit > 0 && !n.Scan.HostMemory.near(nearLimit):
 			continue // os_mon counts the file cache as used memory
 		case r.Name == "system_memory_high_watermark":
-			p.Text = "The host of " + short + " has hardly any free memory"
-			p.Note = "host: memory"
-			p.Why = "Erlang reports that more than 80 % is used, unless os_mon is configured otherwise."
-			p.Fix = "See which programs of the host use it."
+			p.Text = "The host of " + short + " is low on memory"
+			p.Note = "low host memory"
+			p.Why = "By default, os_mon raises this alarm when more than 80% of the memory is in use."
+			p.Fix = "Find out which programs on the host are using the memory."
 		case r.Name == "process_memory_high_watermark":
-			p.Text = "A process of " + short + " uses much memory: " + r.About
+			p.Text = "A process on " + short + " is using a lot of memory: " + r.About
 			p.Note = "large process"
-			p.Why = "Erlang reports a process with more than 5 % of the host's memory, unless os_mon is configured otherwise."
-			p.Fix = "See what it does."
+			p.Why = "By default, os_mon raises this alarm when a process uses more than 5% of the host's memory."
+			p.Fix = "Find out what the process is doing."
 			p.Run = command("gonode top %s --sort memory", n.Name)
 		}
 		found = append(found, p)
@@ -84,16 +84,16 @@ func certificates(v *view, n *Node) []Problem {
 	p := Problem{
 		Kind:  KindCertificate,
 		Level: Warn,
-		Text:  "The certificate of " + v.short[n.Name] + " ends in " + duration(left),
-		many:  "have certificates that end soon",
-		Note:  "certificate ends",
-		Why:   "After that, no node can connect to it, and connections that break don't come back.",
+		Text:  "The certificate of " + v.short[n.Name] + " expires in " + duration(left),
+		many:  "have certificates that expire soon",
+		Note:  "certificate expiry",
+		Why:   "After that, no node can connect to it, and lost connections can't be restored.",
 		Fix:   "Renew " + first.File + ". New connections use it within minutes, without a restart.",
 	}
 	if left <= 0 {
 		p.Level = Bad
-		p.Text = "The certificate of " + v.short[n.Name] + " has ended"
-		p.Why = "No node can connect to it, and connections that break don't come back."
+		p.Text = "The certificate of " + v.short[n.Name] + " has expired"
+		p.Why = "No node can connect to it, and lost connections can't be restored."
 	}
 	return []Problem{p}
 }

@@ -21,12 +21,12 @@ func TestReports(t *testing.T) {
 	})
 	found := Find(Cluster{Nodes: []Node{n}})
 	require.Equal(t, []string{
-		"RabbitMQ on a accepts no new connections: it has too many open files",
-		"The disk of a at /var/lib is almost full",
-		"The host of a has hardly any free memory",
-		"A process of a uses much memory: <0.9.0>",
-		"EMQX on a has set the alarm high_cpu_usage",
-		"Erlang/OTP on a has set the alarm {shop,no_stock}",
+		"RabbitMQ on a isn't accepting new connections: it has too many open files",
+		"The disk at /var/lib on a is almost full",
+		"The host of a is low on memory",
+		"A process on a is using a lot of memory: <0.9.0>",
+		"EMQX on a has raised the alarm high_cpu_usage",
+		"Erlang/OTP on a has raised the alarm {shop,no_stock}",
 	}, texts(found))
 	require.Contains(t, found[4].Why, "95% cpu usage")
 }
@@ -35,8 +35,8 @@ func TestCertificates(t *testing.T) {
 	const day = 24 * time.Hour
 	for left, want := range map[time.Duration][]string{
 		15 * day:    {},
-		2*day + 3e9: {"The certificate of a ends in 2 days"},
-		-day:        {"The certificate of a has ended"},
+		2*day + 3e9: {"The certificate of a expires in 2 days"},
+		-day:        {"The certificate of a has expired"},
 	} {
 		n := well("a@h", func(n *Node) {
 			n.Scan.Certificates = []Certificate{{"ca.pem", now.Add(3000 * day)}, {"a.pem", now.Add(left)}}
@@ -46,7 +46,7 @@ func TestCertificates(t *testing.T) {
 }
 
 func TestFiles(t *testing.T) {
-	for used, want := range map[int64][]string{900: {}, 901: {"a has 901 of at most 1,000 open files"}} {
+	for used, want := range map[int64][]string{900: {}, 901: {"a is using 901 of its 1,000 open files"}} {
 		n := well("a@h", func(n *Node) { n.Scan.Files = Usage{used, 1000} })
 		require.Equal(t, want, texts(Find(Cluster{Nodes: []Node{n}})))
 	}

@@ -75,11 +75,11 @@ func restarts(v *view, n *Node) []Problem {
 			Level: Warn,
 			Text: fmt.Sprintf("%s on %s has restarted %s times in %s", Module(r.Name), v.short[n.Name], count(r.Count),
 				duration(max(r.End.Sub(r.Begin), time.Second))),
-			many:  "restart " + Module(r.Name) + " again and again",
+			many:  "keep restarting " + Module(r.Name),
 			Note:  count(r.Count) + " restarts",
 			Why:   r.why(),
 			Stack: frames(r.Stack),
-			Fix:   "See the log of the node for the whole reason. If it crashes more often, its application may stop.",
+			Fix:   "See the node's log for the full exit reason. If the process crashes more often, its application may stop.",
 		}
 		if slices.ContainsFunc(lately, func(l Restarts) bool { return l.Name == r.Name }) {
 			p.Level = Bad
@@ -92,11 +92,11 @@ func restarts(v *view, n *Node) []Problem {
 func (r Restarts) why() string {
 	switch r.Reason {
 	case "":
-		return "It crashes right after its start."
+		return "It crashes immediately after starting."
 	case "failed_to_start":
-		return "It fails to start, and its supervisor tries again."
+		return "It fails to start, and its supervisor keeps retrying."
 	case gaveUp:
-		return "This supervisor gives up, because a process below it or beside it crashes too often."
+		return "This supervisor keeps shutting down because one of its descendants or siblings crashes too often."
 	}
-	return "The last reason was " + strings.ReplaceAll(r.Reason, "Elixir.", "") + "."
+	return "The last exit reason was " + strings.ReplaceAll(r.Reason, "Elixir.", "") + "."
 }

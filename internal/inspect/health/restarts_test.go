@@ -25,7 +25,7 @@ func TestRestarts(t *testing.T) {
 
 	found := at(0)
 	require.Equal(t, []string{"Shop.Crasher on a has restarted 300 times in 5 minutes"}, texts(found))
-	require.Equal(t, "The last reason was KeyError.", found[0].Why)
+	require.Equal(t, "The last exit reason was KeyError.", found[0].Why)
 	require.Equal(t, []string{"Shop.Crasher:init/1"}, found[0].Stack)
 	require.Equal(t, Bad, found[0].Level)
 	require.Equal(t, Warn, at(2 * time.Minute)[0].Level)

@@ -18,9 +18,9 @@ func silent(v *view, n *Node) []Problem {
 	return []Problem{{
 		Kind:  KindSilent,
 		Level: Bad,
-		Text:  v.short[n.Name] + " is connected, but doesn't answer",
-		many:  "are connected, but don't answer",
-		Note:  "no answer",
+		Text:  v.short[n.Name] + " is connected but isn't responding",
+		many:  "are connected but aren't responding",
+		Note:  "not responding",
 		Why:   why,
 		Fix:   "Check its host. If the node doesn't recover, restart it.",
 	}}
@@ -39,10 +39,10 @@ func alarms(v *view, n *Node) []Problem {
 	return []Problem{{
 		Kind:  KindAlarm,
 		Level: Bad,
-		Text:  "RabbitMQ on " + v.short[n.Name] + " blocks all publishers: it lacks " + lack,
-		many:  "block all publishers: they lack " + lack,
-		Note:  "lacks " + lack,
-		Why:   "While one node has an alarm, no client can publish to RabbitMQ, on any node.",
+		Text:  "RabbitMQ on " + v.short[n.Name] + " is blocking all publishers: it is low on " + lack,
+		many:  "are blocking all publishers: they are low on " + lack,
+		Note:  "low on " + lack,
+		Why:   "While any node has an alarm, RabbitMQ blocks publishers on all nodes.",
 		Fix:   fix,
 		Run:   command("rabbitmqctl -n %s status", n.Name),
 	}}
@@ -58,11 +58,11 @@ func stopped(v *view, n *Node) []Problem {
 		found = append(found, Problem{
 			Kind:  KindStopped,
 			Level: Bad,
-			Text:  v.short[n.Name] + " runs without " + a.Name + ", which has stopped after an error",
-			many:  "run without " + a.Name + ", which has stopped after an error",
-			Note:  "without " + a.Name,
-			Why:   "The application has ended, but the node hasn't. Other nodes may still send it work.",
-			Fix:   "See the log of the node for the reason. Then start the application again, or restart the node.",
+			Text:  "Application " + a.Name + " on " + v.short[n.Name] + " has stopped after an error",
+			many:  "are no longer running " + a.Name + ", which has stopped after an error",
+			Note:  a.Name + " stopped",
+			Why:   "The node is still up, so other nodes may keep sending it work.",
+			Fix:   "See the node's log for the reason. Then start the application again, or restart the node.",
 			Run:   command(`gonode call %s application start "['%s']"`, n.Name, a.Name),
 		})
 	}

@@ -24,9 +24,9 @@ func gaps(v *view) []Problem {
 			Level: Bad,
 			Nodes: []string{pair.Node, pair.Peer},
 			Text:  names[0] + " and " + names[1] + " can't connect to each other",
-			Note:  "not connected to all",
+			Note:  "partly connected",
 			Why:   sentence(pair.Reason),
-			Fix:   "Find out more.",
+			Fix:   "Run this command to find the cause.",
 			Run:   command("gonode doctor %s %s", pair.Node, pair.Peer),
 		})
 	}
@@ -48,10 +48,10 @@ func gaps(v *view) []Problem {
 			Level: Bad,
 			Nodes: slices.Concat(nodes, others),
 			Text:  text,
-			Note:  "not connected to all",
-			Why: "They lost each other and haven't connected again, or a firewall or different cookies keep them apart. " +
-				"Each works with only a part of the cluster.",
-			Fix: "Find out why, and connect them.",
+			Note:  "partly connected",
+			Why: "They were disconnected and haven't reconnected, or a firewall or different cookies prevent them from connecting. " +
+				"Each of them sees only part of the cluster.",
+			Fix: "Find the cause, and then reconnect them.",
 			Run: slices.Concat(command("gonode doctor %s %s", a, b),
 				command(`gonode call %s net_kernel connect_node "['%s']"`, a, b)),
 		})
@@ -68,9 +68,9 @@ func sources(v *view) []Problem {
 			source: name,
 			Level:  Warn,
 			Nodes:  []string{},
-			Text:   "Nodes can't be found with topology " + name,
+			Text:   "Discovery is failing for topology " + name,
 			Why:    sentence(v.Sources[name]),
-			Fix:    "Nodes that are connected stay so, but new ones aren't found. See the log of this node.",
+			Fix:    "Existing connections aren't affected, but new nodes won't be discovered. See this node's log.",
 		})
 	}
 	if v.NoStrategy {
@@ -78,9 +78,9 @@ func sources(v *view) []Problem {
 			Kind:  KindNoStrategy,
 			Level: Warn,
 			Nodes: []string{},
-			Text:  "This node doesn't look for others",
-			Why:   "It has no strategy, so it only waits for nodes that connect to it.",
-			Fix:   "Start it with --strategy, or open the cluster of a node that you know.",
+			Text:  "This node isn't discovering other nodes",
+			Why:   "It has no strategy, so it only accepts connections from other nodes.",
+			Fix:   "Start it with --strategy, or open the dashboard through a node whose name you know.",
 			Run:   []string{"gonode open NODE"},
 		})
 	}

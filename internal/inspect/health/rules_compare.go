@@ -54,10 +54,10 @@ func wrongClock(text string, nodes ...string) Problem {
 		Level: Warn,
 		Nodes: nodes,
 		Text:  text,
-		many:  "have clocks that are wrong",
-		Note:  "clock",
-		Why:   "Times in logs and data are wrong, and tokens may be refused.",
-		Fix:   "Check the time service of its host, such as chrony or systemd-timesyncd.",
+		many:  "have incorrect clocks",
+		Note:  "clock skew",
+		Why:   "Timestamps in logs and data will be wrong, and tokens may be rejected.",
+		Fix:   "Check the time synchronization service on its host, such as chrony or systemd-timesyncd.",
 	}
 }
 
@@ -91,19 +91,16 @@ func (v *view) differ(nodes []*Node) (Problem, bool) {
 		})
 		rare, usual := order[0], order[len(order)-1]
 		names := v.shorts(by[rare])
-		verb := "runs"
-		if len(names) > 1 {
-			verb = "run"
-		}
-		others := several(int64(len(by[usual])), "other", "others")
+		verb := plural(len(names), "runs", "run")
+		others := count(int64(len(by[usual]))) + " other nodes run"
 		if len(by[usual]) == 1 {
-			others = v.short[by[usual][0]]
+			others = v.short[by[usual][0]] + " runs"
 		}
 		return Problem{
 			Kind:  KindVersions,
 			Level: Warn,
 			Nodes: by[rare],
-			Text:  fmt.Sprintf("%s %s %s %s, and %s %s", list(names), verb, application, rare, others, usual),
+			Text:  fmt.Sprintf("%s %s %s %s, but %s %s", list(names), verb, application, rare, others, usual),
 			Note:  rare,
 			Why:   "A deployment is under way, or has stopped halfway.",
 			Fix:   "Finish the deployment.",

@@ -53,17 +53,17 @@ func (v *view) serviceProblem(n *Node, s contract.Calls, hangs bool) Problem {
 		Kind:    KindService,
 		Level:   Bad,
 		Service: s.Name,
-		Text:    fmt.Sprintf("%s on %s wait for service %s", several(s.Waiting, "call", "calls"), v.short[n.Name], s.Name),
-		many:    "have services that are too slow for their calls",
-		Note:    count(s.Waiting) + " calls wait",
-		Why:     "Calls arrive faster than it finishes them, so callers give up before their turn comes.",
-		Fix:     "Allow it more workers (node.Workers), make its calls faster, or start more nodes.",
+		Text:    fmt.Sprintf("Service %s on %s has %s waiting", s.Name, v.short[n.Name], several(s.Waiting, "call", "calls")),
+		many:    "have services that can't keep up with their calls",
+		Note:    count(s.Waiting) + " calls waiting",
+		Why:     "Calls arrive faster than the service can handle them, so callers time out while they wait.",
+		Fix:     "Give it more workers (node.Workers), make its calls faster, or start more nodes.",
 		Run:     command("gonode top %s --sort messages", n.Name),
 	}
 	if hangs {
-		p.many = "have services that hang"
-		p.Why = fmt.Sprintf("It hangs: %s, and none was finished since.", several(s.Running, "call runs", "calls run"))
-		p.Fix = "Look at what the service calls, such as a database, and give these calls a time limit."
+		p.many = "have services that are stuck"
+		p.Why = fmt.Sprintf("The service is stuck: %s running, and none has finished recently.", several(s.Running, "call is", "calls are"))
+		p.Fix = "Check what the service depends on, such as a database, and add timeouts to those calls."
 	}
 	if s.Slowest != "" && s.Mean > 0 {
 		p.Why += fmt.Sprintf(" Its slowest function is %s, for which callers wait %s on average.", s.Slowest,

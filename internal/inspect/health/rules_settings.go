@@ -26,13 +26,13 @@ func ownClock(v *view, n *Node) []Problem {
 	return []Problem{{
 		Kind:  KindClock,
 		Level: Warn,
-		Text: fmt.Sprintf("The time within %s is %s %s the clock of its machine", v.short[n.Name],
+		Text: fmt.Sprintf("Erlang system time on %s is %s %s the OS clock", v.short[n.Name],
 			duration(last.Own.Abs()), way),
-		many: "have another time than their machines",
-		Note: "clock",
-		Why: "The clock of the machine was corrected, or the machine was suspended. Erlang follows only slowly, so times " +
-			"in messages, tokens and logs are wrong for hours.",
-		Fix: "Restart the node. With erl +C multi_time_warp, it follows at once.",
+		many: "have an Erlang system time that differs from the OS clock",
+		Note: "clock skew",
+		Why: "The OS clock was changed, or the machine was suspended. Erlang adjusts its time slowly, so timestamps " +
+			"in messages, tokens and logs will be wrong for hours.",
+		Fix: "Restart the node. With erl +C multi_time_warp, Erlang adjusts its time immediately.",
 	}}
 }
 
@@ -60,7 +60,7 @@ func ticks(v *view) []Problem {
 		Nodes: times[order[0]],
 		Text:  "net_ticktime differs: " + strings.Join(parts, ", "),
 		Note:  "net_ticktime",
-		Why:   "A node with a lower value disconnects others while they have nothing to say.",
+		Why:   "A node with a lower value drops its connections to the other nodes when they are idle.",
 		Fix:   "Set the same value everywhere: erl -kernel net_ticktime 60, gonode run --tick-time 60s.",
 	}}
 }
@@ -88,7 +88,7 @@ func overlapping(v *view) []Problem {
 		Text: fmt.Sprintf("prevent_overlapping_partitions is on for %s and off for %s", list(v.shorts(on)),
 			list(v.shorts(off))),
 		Note: "partitions",
-		Why:  "If two nodes lose each other, some of the others disconnect from them, and some don't.",
+		Why:  "If two nodes lose their connection, only some of the other nodes will disconnect from them.",
 		Fix:  "Set the same value everywhere: erl -kernel prevent_overlapping_partitions true.",
 	}}
 }

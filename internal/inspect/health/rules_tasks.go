@@ -49,10 +49,10 @@ func (v *view) idleProblem(n *Node, application string) Problem {
 		Kind:  KindStopped,
 		Level: Bad,
 		Nodes: []string{n.Name},
-		Text:  v.short[n.Name] + " runs without " + application + ", which other nodes with its task run",
-		many:  "run without " + application + ", which other nodes with their task run",
-		Note:  "without " + application,
-		Why:   "Somebody has stopped it, or it was never started. Clients can't use it on this node.",
+		Text:  "Application " + application + " isn't running on " + v.short[n.Name] + ", although it runs on similar nodes",
+		many:  "aren't running " + application + ", although similar nodes are",
+		Note:  application + " not running",
+		Why:   "It was stopped manually, or was never started. Clients can't use it on this node.",
 		Fix:   "Start it again.",
 		Run:   command(`gonode call %s application ensure_all_started "['%s']"`, n.Name, application),
 	}
@@ -60,8 +60,8 @@ func (v *view) idleProblem(n *Node, application string) Problem {
 		p.Level = Warn // it may start soon
 	}
 	if application == "rabbit" {
-		p.Why = "RabbitMQ was stopped with rabbitmqctl stop_app, or by pause_minority because the node had lost most others."
-		p.Fix = "Start it again. After pause_minority, it does so by itself when most nodes are connected."
+		p.Why = "RabbitMQ was stopped with rabbitmqctl stop_app, or by pause_minority because the node was cut off from the majority."
+		p.Fix = "Start it again. After pause_minority, it starts automatically once a majority of the nodes are connected."
 		p.Run = command("rabbitmqctl -n %s start_app", n.Name)
 	}
 	return p
@@ -79,8 +79,8 @@ func starting(v *view, n *Node) []Problem {
 		Text:  fmt.Sprintf("%s is still starting %s", v.short[n.Name], name),
 		many:  "are still starting " + name,
 		Note:  "starting",
-		Why:   "It isn't ready for clients. It may wait for another node: RabbitMQ waits for the one that has stopped last.",
-		Fix:   "Start the nodes that are missing. If there are none, see the log of this one.",
+		Why:   "It isn't ready for clients. It may be waiting for another node: RabbitMQ waits for the node that stopped last.",
+		Fix:   "Start any missing nodes. If none are missing, see this node's log.",
 	}}
 }
 
@@ -95,8 +95,8 @@ func drained(v *view, n *Node) []Problem {
 		Text:  "RabbitMQ on " + v.short[n.Name] + " is in maintenance mode",
 		many:  "are in maintenance mode",
 		Note:  "maintenance",
-		Why:   "It accepts no clients until somebody ends that.",
-		Fix:   "When the maintenance is over, end it.",
+		Why:   "It doesn't accept client connections in this mode.",
+		Fix:   "Revive the node when the maintenance is finished.",
 		Run:   command("rabbitmq-upgrade -n %s revive", n.Name),
 	}}
 }
@@ -114,10 +114,10 @@ func renamed(v *view) []Problem {
 			Level: Bad,
 			Nodes: []string{n.Name},
 			Text:  v.short[n.Name] + " has the data of " + former + ", but can't use it",
-			Note:  "has another name",
-			Why: "Its name has changed, probably with its address. Mnesia ties the data to the former name, and other nodes " +
-				"still wait for " + former + ".",
-			Fix: "Start it with the name " + former + ". Give it one that stays, such as that of a pod of a StatefulSet.",
+			Note:  "renamed",
+			Why: "Its name has changed, probably because its address has. Mnesia ties the data to the old name, and other nodes " +
+				"are still waiting for " + former + ".",
+			Fix: "Start it with the name " + former + ". Use a stable host name, such as that of a StatefulSet pod.",
 		})
 	}
 	return found

@@ -16,8 +16,8 @@ func TestServices(t *testing.T) {
 		finished int64 // every second
 		want     string
 	}{
-		{"it hangs", 499, 0, "It hangs: 1 call runs, and none was finished since. Its slowest function is sum, for which callers wait 2s on average."},
-		{"too slow", 499, 50, "Calls arrive faster than it finishes them, so callers give up before their turn comes. Its slowest function is sum, for which callers wait 2s on average."},
+		{"it hangs", 499, 0, "The service is stuck: 1 call is running, and none has finished recently. Its slowest function is sum, for which callers wait 2s on average."},
+		{"too slow", 499, 50, "Calls arrive faster than the service can handle them, so callers time out while they wait. Its slowest function is sum, for which callers wait 2s on average."},
 		{"busy", 499, 500, ""},
 		{"a few wait", 9, 0, ""},
 	} {
@@ -32,7 +32,7 @@ func TestServices(t *testing.T) {
 			require.Empty(t, found, tt.name)
 			continue
 		}
-		require.Equal(t, "499 calls on prices wait for service prices", found[0].Text, tt.name)
+		require.Equal(t, "Service prices on prices has 499 calls waiting", found[0].Text, tt.name)
 		require.Equal(t, tt.want, found[0].Why)
 	}
 	once := well("a@h", each(func(_ int, p *Pulse) { p.Services = []contract.Calls{{Name: "x", Waiting: 99}} }))
@@ -58,7 +58,7 @@ func TestSickServices(t *testing.T) {
 	c := Cluster{Nodes: []Node{sick("a@h"), sick("b@h"), sick("c@h")}}
 	found := Merge(c, Find(c))
 	require.Len(t, found, 1)
-	require.Equal(t, "a, b and c have services that hang", found[0].Text)
+	require.Equal(t, "a, b and c have services that are stuck", found[0].Text)
 	require.Equal(t, []string{"a@h", "b@h", "c@h"}, found[0].Nodes)
 	require.Len(t, found[0].Each, 9)
 }

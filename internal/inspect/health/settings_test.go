@@ -31,12 +31,12 @@ func TestTasks(t *testing.T) {
 		{"one of three was stopped", []Node{
 			well("web1@h", runs("shop", "1"), runs("ecto", "1")), well("web2@h", isStopped("ecto", "shop")),
 			well("web3@h", runs("shop", "1"), runs("ecto", "1")),
-		}, []string{"bad: web2 runs without shop, which other nodes with its task run"}},
+		}, []string{"bad: Application shop isn't running on web2, although it runs on similar nodes"}},
 		{"it has just started", []Node{well("web1@h", runs("shop", "1")), well("web2@h", isStopped("shop"), isYoung)},
-			[]string{"warn: web2 runs without shop, which other nodes with its task run"}},
+			[]string{"warn: Application shop isn't running on web2, although it runs on similar nodes"}},
 		{"RabbitMQ and its plugins", []Node{
 			well("rabbit@a", runs("rabbitmq_mqtt", "4"), runs("rabbit", "4")), well("rabbit@b", isStopped("rabbit", "rabbitmq_mqtt")),
-		}, []string{"bad: b runs without rabbit, which other nodes with its task run"}},
+		}, []string{"bad: Application rabbit isn't running on b, although it runs on similar nodes"}},
 		{"only a few run it", []Node{well("web1@h", runs("cron", "1")), well("web2@h", isStopped("cron")), well("web3@h", isStopped("cron"))}, nil},
 		{"it has another task", []Node{well("web1@h", runs("shop", "1")), well("jobs1@h", isStopped("shop"))}, nil},
 		{"it isn't there", []Node{well("web1@h", runs("shop", "1")), well("web2@h")}, nil},
@@ -53,7 +53,7 @@ func TestTasks(t *testing.T) {
 		{"other partitions", []Node{well("a@h", strict), well("b@h"), well("c@h")},
 			[]string{"warn: prevent_overlapping_partitions is on for a and off for b and c"}},
 		{"a suspended machine", []Node{well("a@h", each(func(_ int, p *Pulse) { p.Own = -3 * time.Minute }))},
-			[]string{"warn: The time within a is 3 minutes behind the clock of its machine"}},
+			[]string{"warn: Erlang system time on a is 3 minutes behind the OS clock"}},
 		{"a clock that was set a little", []Node{well("a@h", each(func(_ int, p *Pulse) { p.Own = 3 * time.Second }))}, nil},
 		{"a new name", []Node{well("a@h", shares("a@h", "a@h b@h")), well("c@h", shares("", "a@h b@h"))},
 			[]string{"bad: c has the data of b@h, but can't use it"}},
@@ -69,12 +69,12 @@ func TestTasks(t *testing.T) {
 
 // TestCheckedClaims claims only what was checked.
 func TestCheckedClaims(t *testing.T) {
-	require.Equal(t, "No node has answered yet.", checked(Cluster{}))
+	require.Equal(t, "No node has responded yet.", checked(Cluster{}))
 	young := Cluster{Nodes: []Node{well("a@h", isYoung), well("b@h", isYoung)}}
 	for i := range young.Nodes {
 		young.Nodes[i].Pulses[2].Started = now
 	}
-	require.Regexp(t, "^All 2 nodes answer. Checked: ", checked(young), "they may still connect")
+	require.Regexp(t, "^All 2 nodes are responding. Checked: ", checked(young), "they may still connect")
 	c := Cluster{Nodes: []Node{well("a@h", shares("a@h", "a@h")), {Name: "b@h", Hidden: true}}, Gone: []Gone{{Node: "c@h", Ending: Stopped}}}
-	require.Regexp(t, "^The node answers. .* Mnesia, .* 1 hidden node wasn't checked. c@h shut down, ", checked(c))
+	require.Regexp(t, "^The node is responding. .* Mnesia, .* 1 hidden node wasn't checked. c@h shut down and ", checked(c))
 }

@@ -186,11 +186,11 @@ func waiting(v *view, n *Node) (found []Problem) {
 			Note:  count(j.Count) + " waiting",
 			Stack: frames(j.Stack),
 		}
-		j.Name, j.Waits = "Each", true
+		j.Name, j.Waits = "Each process", true
 		p.Why, p.Fix, _ = explain(j.Mailbox)
 		p.Why = j.describe() + p.Why
 		if j.retries {
-			p.Why, p.Fix = "They keep retrying, as if for a lock, and their number is growing.", "Find out who holds what they are waiting for."
+			p.Why, p.Fix = "They keep retrying, as if for a lock, and their number is growing.", "Find out which process holds the resource that they are waiting for."
 		}
 		if j.target() != "" {
 			p.Text += " for " + Module(j.target())
@@ -221,15 +221,15 @@ func slowDisk(v *view, n *Node) []Problem {
 		p := Problem{
 			Kind:  KindDisk,
 			Level: badIf(n.FilesBlocked()),
-			Text:  "The disk of " + v.short[n.Name] + " is slow: " + Module(j.Name) + " waits for it",
+			Text:  "The disk on " + v.short[n.Name] + " is slow: " + Module(j.Name) + " is waiting for I/O",
 			many:  "have slow disks",
 			Note:  "slow disk",
-			Why:   "Single operations on a file take a second or more.",
+			Why:   "Individual file operations take a second or more.",
 			Stack: frames(j.Stack),
 			Fix:   "Check the disks of its host, for example with iostat -x, and the limits of its volume.",
 		}
 		if p.Level == Bad {
-			p.Why += " They occupy all schedulers for files, so the node can't read or write any file."
+			p.Why += " They occupy all dirty I/O schedulers, so the node can't read or write any file."
 		}
 		return []Problem{p}
 	}
@@ -248,7 +248,7 @@ func links(v *view, n *Node) (found []Problem) {
 		found = append(found, Problem{
 			Kind:  KindLink,
 			Level: Bad,
-			Text:  fmt.Sprintf("%s can't send to %s fast enough: %s", v.short[n.Name], other, several(link.Waiting, "process waits", "processes wait")),
+			Text:  fmt.Sprintf("%s can't send to %s fast enough: %s", v.short[n.Name], other, several(link.Waiting, "process is blocked", "processes are blocked")),
 			many:  "can't send to " + other + " fast enough",
 			Note:  "can't send",
 			Why:   other + " or the network between them is slow or stuck. Processes that send to it are suspended.",

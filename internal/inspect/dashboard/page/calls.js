@@ -2,7 +2,7 @@
 
 import { element, link, milliseconds } from "./dom.js"
 
-const kinds = { service: "service", function: "function", outgoing: "from here" }
+const kinds = { service: "service", function: "function", outgoing: "outgoing" }
 
 // callRows returns the rows of the table as text, the most frequent calls first. The names of nodes come last.
 export function callRows(calls) {

@@ -54,9 +54,9 @@ function figures(m, cluster) {
   const age = f => (Date.parse(cluster.time) - Date.parse(f.started)) / 1000
   const ages = median(peers.map(peer => age(peer.figures)))
   if (m.figures.version) rows.push(row("Version", m.figures.version, usual, versions.size === 1 && usual !== m.figures.version))
-  rows.push(row("Up for", duration(age(m.figures)), ages === undefined ? "" : duration(ages), ages > 3600 && age(m.figures) < ages / 10))
+  rows.push(row("Uptime", duration(age(m.figures)), ages === undefined ? "" : duration(ages), ages > 3600 && age(m.figures) < ages / 10))
   return [
-    element("h3", {}, peers.length > 0 ? `Compared with ${peers.length === 1 ? "the other " + m.role + " node" : `${peers.length} other ${m.role} nodes`}` : "Figures"),
+    element("h3", {}, peers.length > 0 ? `Compared with ${peers.length === 1 ? "the other " + m.role + " node" : `${peers.length} other ${m.role} nodes`}` : "Statistics"),
     element("table", {}, peers.length > 0 && element("thead", {}, element("tr", {}, element("td"), element("th", { scope: "col" }, m.label.length > 16 ? "this node" : m.label),
       element("th", { scope: "col" }, peers.length === 1 ? peers[0].label : "others"))), element("tbody", {}, ...rows)),
   ]
@@ -70,8 +70,8 @@ function facts(m, cluster) {
   const unseen = cluster.gaps.flatMap(gap => gap.nodes.includes(m.node) ? gap.others : gap.others.includes(m.node) ? gap.nodes : [])
   const rows = [
     ["OTP release", m.otp_release], ["Round trip", m.rtt_ms === undefined ? "" : milliseconds(m.rtt_ms)], ["Address", m.address],
-    ["Found by", (m.sources ?? []).map(name => name === "mesh" ? "other members" : name).join(", ")],
-    ["Last lost", m.last_down && clock(m.last_down)], ["Not connected to", ...unseen.slice(0, 5).flatMap((name, i) => [i ? ", " : "", link(name)])],
+    ["Discovered by", (m.sources ?? []).map(name => name === "mesh" ? "other members" : name).join(", ")],
+    ["Last down", m.last_down && clock(m.last_down)], ["Not connected to", ...unseen.slice(0, 5).flatMap((name, i) => [i ? ", " : "", link(name)])],
   ].filter(([, ...value]) => value.some(Boolean))
   return [element("dl", {}, ...rows.flatMap(([term, ...value]) => [element("dt", {}, term), element("dd", {}, ...value)]))]
 }

@@ -31,7 +31,7 @@ function chart(points, key, top, { begin, end, pause }) {
     shape("path", { class: "line", d: runs.map(run => `M${run[0]}L${run.join("L")}`).join("") }))
 }
 
-const peak = (p, key, format) => p[key] ? `highest ${format(p[key])} at ${clock(p.time * 1000)}` : `always ${format(0)}`
+const peak = (p, key, format) => p[key] ? `peak ${format(p[key])} at ${clock(p.time * 1000)}` : `always ${format(0)}`
 
 // overview returns the lines of the members, those with problems first. All have the same scale, so that one that differs stands out.
 export function overview(trends, cluster, found) {
@@ -52,7 +52,7 @@ export function overview(trends, cluster, found) {
   return [
     element("h2", {}, time.end - time.begin > 3400 ? "The last hour" : `The last ${duration(time.end - time.begin)}`),
     element("div", { class: "trend head" },
-      ...figures.map(([label, , format], i) => element("span", {}, label, element("small", {}, `to ${format(tops[i])}`)))),
+      ...figures.map(([label, , format], i) => element("span", {}, label, element("small", {}, `0–${format(tops[i])}`)))),
     ...rows,
     more.length > 0 && element("details", {}, element("summary", {}, `${more.length} more`), ...more),
   ].filter(Boolean)

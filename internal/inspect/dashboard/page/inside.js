@@ -5,10 +5,10 @@ import { clock, element, number, size } from "./dom.js"
 // inside returns the elements for a member. answer has the response in found or an error, and neither while it is awaited.
 export function inside(m, answer) {
   const { found, error } = answer
-  const title = element("div", { class: "title" }, element("h2", {}, `Inside ${m.label}`),
+  const title = element("div", { class: "title" }, element("h2", {}, `Resource usage on ${m.label}`),
     found && element("span", { class: "soft" }, `at ${clock(found.at)}`),
     (found || error) && element("button", { type: "button", "data-again": "" }, "Refresh"))
-  if (!found) return [title, element("p", { class: "soft" }, error ?? "Reading its processes")]
+  if (!found) return [title, element("p", { class: "soft" }, error ?? "Reading the node's processes…")]
 
   const isErlang = Boolean(answer.figures.memory_parts)
   return [title, isErlang && memory(answer.figures), element("div", { class: "lists" },
@@ -34,7 +34,7 @@ function list(title, items, heads, cells) {
 
 // memory returns a bar with the parts of the memory.
 function memory({ memory: total, memory_parts: { processes, binaries, ets } }) {
-  const parts = [["processes", processes], ["binaries", binaries], ["ETS", ets], ["code and the rest", Math.max(0, total - processes - binaries - ets)]]
+  const parts = [["processes", processes], ["binaries", binaries], ["ETS", ets], ["code and other", Math.max(0, total - processes - binaries - ets)]]
   const bar = parts.map(([, bytes]) => {
     const part = element("i")
     part.style.flexGrow = bytes / total

@@ -46,7 +46,7 @@ async function inquire({ node, figures }) {
   try {
     own.found = await get(`inside/${encodeURIComponent(node)}`, 2 * patience)
   } catch (error) {
-    own.error = `Its processes can't be read: ${error.message}`
+    own.error = `Couldn't read the node's processes: ${error.message}`
   }
   show()
 }
@@ -92,8 +92,8 @@ function show() {
   const bad = cluster?.problems.length ?? 0
   if (lost !== undefined) {
     $("state").className = "bad"
-    $("state").textContent = `gonode hasn't answered since ${clock(lost)}`
-    document.title = `No answer${cluster ? ": " + cluster.node : ""}`
+    $("state").textContent = `gonode hasn't responded since ${clock(lost)}`
+    document.title = `Not responding${cluster ? ": " + cluster.node : ""}`
     return
   }
   $("state").className = cluster.problems[0]?.level ?? ""
@@ -104,7 +104,7 @@ function show() {
   const oldest = Math.min(Date.parse(cluster.asked), ...cluster.members.map(m => Date.parse(m.figures?.sampled ?? cluster.asked)))
   $("summary").textContent = [
     `${count} node${count === 1 ? "" : "s"}` + (kinds.length > 1 ? ` (${kinds.map(([kind, all]) => `${all.length} ${kind}`).join(", ")})` : ""),
-    cluster.asked ? `figures are up to ${duration((Date.parse(cluster.time) - oldest) / 1000)} old` : "checking", !cluster.ready && `not ready: ${cluster.missing}`,
+    cluster.asked ? `data is up to ${duration((Date.parse(cluster.time) - oldest) / 1000)} old` : "checking", !cluster.ready && `not ready: ${cluster.missing}`,
   ].filter(Boolean).join(" · ")
   if (!shown.problems) $("members").querySelector("details").open = count <= 12
   const now = selected()
@@ -164,7 +164,7 @@ function row(m) {
   const name = element("th", { scope: "row" }, link(m.node))
   if (m.status !== "up") return element("tr", {}, name, element("td", { colspan: 8, class: "reason" }, `not connected${m.last_error ? ": " + m.last_error : ""}`))
   const f = m.figures
-  if (!f) return element("tr", {}, name, element("td", { colspan: 8, class: "soft" }, m.kind === "self" ? "this node" : m.kind === "hidden" ? "hidden, not checked" : "no figures"))
+  if (!f) return element("tr", {}, name, element("td", { colspan: 8, class: "soft" }, m.kind === "self" ? "this node" : m.kind === "hidden" ? "hidden, not checked" : "no data"))
   const age = duration((Date.parse(cluster.time) - Date.parse(f.started)) / 1000)
   return element("tr", {}, name, ...columns.map(([, value, format]) => element("td", {}, value(f) === undefined ? "" : format(value(f)))),
     element("td", {}, f.version ?? ""), element("td", {}, age))
