@@ -16,7 +16,7 @@ const Version = 1
 type Members struct {
 	V       int          `json:"v"`
 	Time    string       `json:"time"` // RFC 3339, UTC
-	Node    string       `json:"node"` // the node that answers
+	Node    string       `json:"node"` // the responding node
 	Ready   bool         `json:"ready"`
 	Missing string       `json:"missing,omitempty"` // why it is not ready
 	Members []Member     `json:"members"`           // the node itself, then the others by name
@@ -33,14 +33,14 @@ type Members struct {
 	Problems   []health.Problem `json:"problems"`              // the worst first
 	Checked    string           `json:"checked,omitempty"`     // what was checked, in a sentence
 	NotChecked string           `json:"not_checked,omitempty"` // what couldn't be checked, in a sentence
-	Changes    []health.Change  `json:"changes"`               // nodes that have started or gone, the latest first
-	Resolved   []health.Change  `json:"resolved,omitempty"`    // problems that have ended, the latest first
-	Asked      string           `json:"asked,omitempty"`       // when the nodes were asked last
+	Changes    []health.Change  `json:"changes"`               // nodes that have started or left, newest first
+	Resolved   []health.Change  `json:"resolved,omitempty"`    // resolved problems, newest first
+	Asked      string           `json:"asked,omitempty"`       // when the nodes were last queried
 }
 
 // The kinds of a Member.
 const (
-	KindSelf    = "self" // the node that answers
+	KindSelf    = "self" // the responding node
 	KindVisible = "visible"
 	KindHidden  = "hidden"
 )
@@ -53,9 +53,9 @@ type Member struct {
 	Address string `json:"address,omitempty"` // remote address of the connection, or the address to connect to
 	Release string `json:"otp_release,omitempty"`
 
-	Label   string          `json:"label,omitempty"`   // the shortest part of the name that tells it from others
-	Role    string          `json:"role,omitempty"`    // what nodes with the same task have in common
-	Figures *health.Figures `json:"figures,omitempty"` // nil if it hasn't told them
+	Label   string          `json:"label,omitempty"`   // the shortest part of the name that is unique in the cluster
+	Role    string          `json:"role,omitempty"`    // the part of the name that similar nodes share
+	Figures *health.Figures `json:"figures,omitempty"` // nil if it hasn't reported any
 
 	RTT   *float64 `json:"rtt_ms,omitempty"` // latest round-trip time
 	Since string   `json:"since,omitempty"`  // when it came up
@@ -103,7 +103,7 @@ func Describe(self string, found health.Cluster, gone []health.Change, asked tim
 	return answer
 }
 
-// AddHealth adds the problems of the cluster and the figures of its nodes to m. It is not a method because the methods
+// AddHealth adds the problems of the cluster and the statistics of its nodes to m. It is not a method because the methods
 // of Members are public API.
 func AddHealth(m *Members, c health.Cluster, gone []health.Change, asked time.Time) {
 	names := make([]string, len(m.Members))

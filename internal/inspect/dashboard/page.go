@@ -11,7 +11,7 @@ import (
 	"gonode/internal/util/web"
 )
 
-// pageFiles has the page that shows the cluster. Its HTML lists the members for browsers without JavaScript.
+// pageFiles holds the files of the dashboard. Its HTML lists the members for browsers without JavaScript.
 //
 //go:embed page
 var pageFiles embed.FS

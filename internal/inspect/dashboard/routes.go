@@ -14,10 +14,10 @@ import (
 
 // Source provides the data that the dashboard needs besides the members.
 type Source interface {
-	// Dismiss forgets a node that has gone for good. It reports whether there was one.
+	// Dismiss forgets a node that has left permanently. It reports whether there was one.
 	Dismiss(node string) bool
 
-	// Trends returns the figures of the last hour.
+	// Trends returns the statistics of the last hour.
 	Trends() health.Trends
 
 	// Inside returns the largest and busiest processes of a node.
@@ -49,18 +49,18 @@ func Handler(list func() Members, source Source) http.Handler {
 	return web.CheckHost(mux)
 }
 
-// serveHistory serves the figures of the last hour. They are many, so they aren't indented.
+// serveHistory serves the statistics of the last hour. The response is large, so it isn't indented.
 func serveHistory(source Source) http.HandlerFunc {
 	return web.Bounded(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(source.Trends()) // the client may have gone
+		_ = json.NewEncoder(w).Encode(source.Trends()) // the client may have disconnected
 	})
 }
 
 // serveTop serves the largest and busiest processes of a node.
 func serveTop(source Source) http.HandlerFunc {
 	return web.Bounded(func(w http.ResponseWriter, r *http.Request) {
-		ctx := context.WithoutCancel(r.Context()) // other clients get the same answer
+		ctx := context.WithoutCancel(r.Context()) // other clients share the result
 		found, err := source.Inside(ctx, r.PathValue("node"))
 		switch {
 		case errors.Is(err, survey.ErrNoMember):
@@ -73,8 +73,8 @@ func serveTop(source Source) http.HandlerFunc {
 	})
 }
 
-// serveDismiss forgets a node that has gone for good. It hides a problem, so only users of this host may do that. Pages of
-// other sites can't, since browsers ask before they send DELETE.
+// serveDismiss forgets a node that has left permanently. It hides a problem, so only users of this host may do that. Pages of
+// other sites can't, since browsers send a preflight request before DELETE.
 func serveDismiss(source Source) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		from, err := netip.ParseAddrPort(r.RemoteAddr)

@@ -18,7 +18,7 @@ import (
 const reachTime = 2 * time.Second // for a node to find out whether it reaches another one
 
 // Cluster checks the nodes that can be reached and all that they are connected to: whether all are connected to each
-// other, and whether they are well.
+// other, and whether they are healthy.
 func (d *Doctor) Cluster(ctx context.Context, from *node.Node, targets []string) []Finding {
 	var all []Finding
 	for _, target := range targets {
@@ -100,7 +100,7 @@ func (d *Doctor) explainHole(ctx context.Context, a, b *health.Node, via map[str
 	}
 	for _, pair := range [][2]string{{a.Name, b.Name}, {b.Name, a.Name}} {
 		from := pair[0]
-		failure, _ := evaluate.Reach(ctx, via[from].Caller(from, reachTime), pair[1], reachTime/2) // without an answer, nothing is known
+		failure, _ := evaluate.Reach(ctx, via[from].Caller(from, reachTime), pair[1], reachTime/2) // without a response, the cause remains unknown
 		switch why := "on " + from + ", " + failure.Reason; failure.Step {
 		case evaluate.StepAddress, evaluate.StepEPMD:
 			return fail(causeDNS, why, "correct /etc/hosts, the DNS or ERL_EPMD_PORT of "+from)

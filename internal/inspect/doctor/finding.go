@@ -16,12 +16,12 @@ const (
 	causeNoEPMD        = "no_epmd"        // nothing listens on epmd's port
 	causeEPMDInNode    = "epmd_in_node"   // a node serves as epmd for others
 	causeEPMDLoopback  = "epmd_loopback"  // epmd listens on loopback only
-	causeEPMDFiltered  = "epmd_filtered"  // no answer from epmd's port
+	causeEPMDFiltered  = "epmd_filtered"  // epmd's port doesn't respond
 	causeEPMD          = "epmd"           // another failure of epmd
 	causeNotRegistered = "not_registered" // the node isn't registered with epmd
-	causePortClosed    = "port_closed"    // nothing listens where epmd says
-	causePortFiltered  = "port_filtered"  // no answer from there
-	causeHangs         = "node_hangs"     // it accepts connections but doesn't answer
+	causePortClosed    = "port_closed"    // nothing listens on the port that epmd lists
+	causePortFiltered  = "port_filtered"  // that port doesn't respond
+	causeHangs         = "node_hangs"     // it accepts connections but doesn't respond
 	causeTLS           = "tls"            // TLS on one side only
 	causeCertificate   = "certificate"    // one side rejects the certificate of the other
 	causeNotErlang     = "not_erlang"     // another program listens on the node's port
@@ -32,7 +32,7 @@ const (
 	causeNameInUse     = "name_in_use"    // another node has our name
 	causeHandshake     = "handshake"      // another failure of the handshake
 	causeHidden        = "hidden"         // hidden nodes aren't listed by nodes()
-	causeNoBEAM        = "no_beam"        // not an Erlang node, so it can't be asked more
+	causeNoBEAM        = "no_beam"        // not an Erlang node, so it can't be queried further
 	causeMeshHole      = "mesh_hole"      // two nodes aren't connected
 	causeConnectAll    = "connect_all"    // -connect_all false
 	causeMulticast     = "multicast"      // no network interface supports it

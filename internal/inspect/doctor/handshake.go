@@ -44,7 +44,7 @@ func (d *Doctor) runHandshake(ctx context.Context, target string, nc net.Conn, s
 		StepTimeout: d.StepTimeout,
 	}
 	result, err := i.Handshake(ctx, conn)
-	if err == nil && secure != nil { // a BEAM logs an error if a TLS connection ends before it is set up
+	if err == nil && secure != nil { // a BEAM logs an error if a TLS connection is closed before it is set up
 		_ = conn.SetReadDeadline(time.Now().Add(setupTime))
 		_, _ = conn.Read(make([]byte, 1))
 	}
@@ -89,7 +89,7 @@ func (d *Doctor) refused(ctx context.Context, target, address string, err error)
 	return fail(causeHandshake, err.Error(), e.Hint)
 }
 
-// misnamed returns the finding for a node that has another name than target.
+// misnamed returns the finding for a node whose name differs from target.
 func misnamed(target, said string, err error) Finding {
 	if _, _, invalid := dist.ParseName(said); invalid != nil {
 		said = "" // not fit to be printed
@@ -106,7 +106,7 @@ func misnamed(target, said string, err error) Finding {
 	return bad("handshake", target, causeWrongName, text, "use the name that node() returns on that node").because(err)
 }
 
-// speaksTLS reports whether the program at address answers a TLS handshake.
+// speaksTLS reports whether the program at address responds to a TLS handshake.
 func (d *Doctor) speaksTLS(ctx context.Context, address string) bool {
 	ctx, cancel := context.WithTimeout(ctx, d.StepTimeout)
 	defer cancel()
@@ -119,10 +119,10 @@ func (d *Doctor) speaksTLS(ctx context.Context, address string) bool {
 	err = tls.Client(nc, &tls.Config{InsecureSkipVerify: true}).HandshakeContext(ctx)
 	_, alert := errors.AsType[tls.AlertError](err)
 	op, ok := errors.AsType[*net.OpError](err)
-	return err == nil || alert || ok && op.Op == "remote error" // that is how an alert of the other side comes
+	return err == nil || alert || ok && op.Op == "remote error" // crypto/tls reports the peer's alerts this way
 }
 
-// speaksPlain reports whether the program at address answers a node that doesn't use TLS.
+// speaksPlain reports whether the program at address responds to a node that doesn't use TLS.
 func (d *Doctor) speaksPlain(ctx context.Context, target, address string) bool {
 	dialer := net.Dialer{Timeout: d.StepTimeout}
 	nc, err := dialer.DialContext(ctx, "tcp", address)

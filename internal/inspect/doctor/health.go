@@ -34,7 +34,7 @@ func (d *Doctor) surveyCluster(ctx context.Context, from *node.Node, targets []s
 	return all, via
 }
 
-// healthFindings returns what is wrong with the nodes, in the same words as the page.
+// healthFindings returns what is wrong with the nodes, in the same words as the dashboard.
 func healthFindings(c health.Cluster) []Finding {
 	var found []Finding
 	for _, p := range health.Find(c) {

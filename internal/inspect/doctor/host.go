@@ -77,7 +77,7 @@ func (d *Doctor) lookup(ctx context.Context, host string) ([]string, error) {
 	return net.DefaultResolver.LookupHost(ctx, host)
 }
 
-// localEPMDTime limits the question to the epmd of this host.
+// localEPMDTime is the timeout for querying the local epmd.
 const localEPMDTime = time.Second
 
 // localEPMD checks the epmd of this host.

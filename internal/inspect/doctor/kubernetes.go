@@ -33,7 +33,7 @@ func Kubernetes(tried []Permission, err error, required bool) []Finding {
 	for _, p := range tried {
 		what := fmt.Sprintf("%s %s in namespace %q", p.Verb, p.Resource, p.Namespace)
 		if p.Err == nil {
-			found = append(found, ok(check, p.Server, "allowed to "+what))
+			found = append(found, ok(check, p.Server, "may "+what))
 			continue
 		}
 		cause := causeKubernetes

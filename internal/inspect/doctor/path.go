@@ -103,7 +103,7 @@ func (d *Doctor) resolve(ctx context.Context, target, host string) ([]string, Fi
 	return addresses, ok("dns", target, text)
 }
 
-// lookupPort asks epmd for the port.
+// lookupPort queries epmd for the node's port.
 func (d *Doctor) lookupPort(ctx context.Context, target, alive, host string, addresses []string) (uint16, Finding) {
 	found, err := d.epmdClient().Lookup(ctx, host, alive)
 	if err == nil {
@@ -195,7 +195,7 @@ func (d *Doctor) notRegistered(ctx context.Context, target, alive, host string, 
 		"also be restarted if epmd was restarted"
 	if len(registered) > 0 {
 		text += "; registered: " + strings.Join(registered, " ")
-		// rabbit3 beside rabbit2 is no mistake, but a node that has gone
+		// If rabbit2 is registered, rabbit3 is probably a node that is down, and not a typo.
 		if near := nearest.Word(alive, registered); near != "" && health.Role(near) != health.Role(alive) {
 			fix = "did you mean " + near + "@" + host + "?"
 		}

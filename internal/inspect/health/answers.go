@@ -13,13 +13,13 @@ import (
 	"gonode/internal/format/contract"
 )
 
-// Cluster has the latest answers of all nodes.
+// Cluster holds the latest query results of all nodes.
 type Cluster struct {
 	Nodes []Node `json:"nodes"`          // sorted by name
-	Self  string `json:"self,omitempty"` // the node that asks, if it is a member, too
+	Self  string `json:"self,omitempty"` // the querying node, if it is also a member
 	Gaps  []Gap  `json:"gaps,omitempty"`
 
-	// Gone are the nodes that were members before, if somebody has watched.
+	// Gone are the nodes that have left. Only continuous monitoring can detect them.
 	Gone []Gone `json:"gone,omitempty"`
 
 	// Crashes counts how often each node has been lost recently.
@@ -28,7 +28,7 @@ type Cluster struct {
 	// Apart are nodes that a gonode run can't connect to each other.
 	Apart []Pair `json:"apart,omitempty"`
 
-	// Sources are the ways to find nodes that fail, with their errors. Only gonode run has them.
+	// Sources maps the failing discovery sources to their errors. Only gonode run has them.
 	Sources map[string]string `json:"sources,omitempty"`
 
 	// NoStrategy means that a gonode run has no way to find nodes, and that none has connected.
@@ -42,45 +42,45 @@ type Pair struct {
 	Reason string `json:"reason"`
 }
 
-// Node is what one node has answered.
+// Node holds the query results of one node.
 type Node struct {
 	Name    string `json:"name"`
-	Hidden  bool   `json:"hidden,omitempty"`  // others don't see it, and it isn't asked
-	Foreign bool   `json:"foreign,omitempty"` // it isn't an Erlang node, so it answers only some queries
+	Hidden  bool   `json:"hidden,omitempty"`  // it is a hidden node, which isn't queried
+	Foreign bool   `json:"foreign,omitempty"` // it isn't an Erlang node, so it supports only some queries
 	Missing string `json:"missing,omitempty"` // why it isn't connected; empty if it is
 
 	Guest  bool   `json:"guest,omitempty"`  // it is a shell or a script
 	Ending Ending `json:"ending,omitempty"` // empty unless it is shutting down
 
-	Since time.Time `json:"since,omitzero"` // when it connected; zero if nobody watched
+	Since time.Time `json:"since,omitzero"` // when it connected; zero if unknown
 	Sees  []string  `json:"sees,omitempty"` // the visible nodes that it is connected to
 
 	Outcomes map[Query]Outcome `json:"outcomes,omitempty"` // of the queries that have run
 
-	Pulses  []Pulse  `json:"pulses,omitempty"`  // the latest last, as in the next two
+	Pulses  []Pulse  `json:"pulses,omitempty"`  // oldest first, like Samples and Errors
 	Samples []Sample `json:"samples,omitempty"` // of its processes
 	Errors  []Errors `json:"errors,omitempty"`
 	Usual   Baseline `json:"usual,omitzero"` // its usual rate of errors
 	Scan    *Scan    `json:"look,omitempty"` // nil before the first one
 
-	Inside   *Inside    `json:"inside,omitempty"`   // nil until a click or growing memory asks for it
-	Restarts []Restarts `json:"restarts,omitempty"` // the latest last
+	Inside   *Inside    `json:"inside,omitempty"`   // nil until a user or memory growth triggers the query
+	Restarts []Restarts `json:"restarts,omitempty"` // oldest first
 }
 
 // Pulse is the result of the cheap queries.
 type Pulse struct {
 	At     time.Time `json:"at"`               // by our clock
-	Silent bool      `json:"silent,omitempty"` // there was no answer; the other fields are zero
+	Silent bool      `json:"silent,omitempty"` // the node didn't respond; the other fields are zero
 
 	Clock   time.Duration `json:"clock"`         // how far its clock is ahead of this node's
-	Own     time.Duration `json:"own,omitempty"` // how far the time within the node is ahead of its machine's clock
+	Own     time.Duration `json:"own,omitempty"` // how far its Erlang system time is ahead of its OS clock
 	Started time.Time     `json:"started"`       // by our clock
 	CPU     time.Duration `json:"cpu"`           // used since the start; 0 if unknown
 
 	Atoms      Usage `json:"atoms"`
 	Processes  Usage `json:"processes"`
 	Ports      Usage `json:"ports"`
-	FileTasks  Usage `json:"file_tasks"` // operations on files, and the schedulers for them
+	FileTasks  Usage `json:"file_tasks"` // running file operations, and the number of dirty I/O schedulers
 	Schedulers int64 `json:"schedulers"`
 	Waiting    int64 `json:"waiting"`  // processes and ports that wait for a scheduler
 	Memory     int64 `json:"memory"`   // in bytes
@@ -88,7 +88,7 @@ type Pulse struct {
 	Binaries   int64 `json:"binaries"` // the part for large binaries
 	Heaps      int64 `json:"heaps"`    // the part for processes, with their messages
 
-	Services []contract.Calls `json:"services,omitempty"` // of a Go node, with calls that wait
+	Services []contract.Calls `json:"services,omitempty"` // the services of a Go node that have waiting calls
 }
 
 // Usage is how much of something is used.
@@ -100,14 +100,14 @@ type Usage struct {
 // near reports whether more than a part of the limit is used.
 func (u Usage) near(part float64) bool { return u.Limit > 0 && float64(u.Used) > part*float64(u.Limit) }
 
-// Scan is the result of the queries that are expensive, or that a busy process of the node has to answer.
+// Scan is the result of the queries that are expensive, or that a busy process of the node has to handle.
 type Scan struct {
 	At           time.Time     `json:"at"` // by our clock
 	Release      string        `json:"release"`
 	Settings     Settings      `json:"settings"`
-	Applications []Application `json:"applications,omitempty"` // the latest started first
+	Applications []Application `json:"applications,omitempty"` // most recently started first
 	Starting     []string      `json:"starting,omitempty"`     // applications
-	Stopped      []string      `json:"stopped,omitempty"`      // applications that are there, but don't run
+	Stopped      []string      `json:"stopped,omitempty"`      // applications that are present but not running
 	Drained      bool          `json:"drained,omitempty"`      // RabbitMQ is in maintenance mode
 	HostMemory   Usage         `json:"host_memory"`            // in bytes, without caches
 	Container    Usage         `json:"container"`              // memory, in bytes
@@ -115,10 +115,10 @@ type Scan struct {
 	Free         int64         `json:"free,omitempty"`         // memory that is left, in bytes; 0 if unknown
 	Database     *Database     `json:"database,omitempty"`     // nil if there is none
 	Raft         []RaftGroup   `json:"raft,omitempty"`         // clusters of Ra or Khepri, unless they belong to RabbitMQ
-	Alarms       []string      `json:"alarms,omitempty"`       // what RabbitMQ lacks: memory, disk or others
+	Alarms       []string      `json:"alarms,omitempty"`       // what RabbitMQ is low on: memory, disk or others
 	Reports      []Report      `json:"reports,omitempty"`      // all other alarms that are set
-	Queues       []Queue       `json:"queues,omitempty"`       // long ones of RabbitMQ
-	Files        Usage         `json:"files"`                  // open ones, with sockets
+	Queues       []Queue       `json:"queues,omitempty"`       // long RabbitMQ queues
+	Files        Usage         `json:"files"`                  // open files, including sockets
 	Certificates []Certificate `json:"certificates,omitempty"` // of the distribution
 }
 
@@ -137,7 +137,7 @@ type Application struct {
 	Running bool   `json:"running"`
 }
 
-// Latest returns the latest pulse that was answered, and whether there is one.
+// Latest returns the latest pulse that the node responded to, and whether there is one.
 func (n *Node) Latest() (Pulse, bool) {
 	for i := len(n.Pulses) - 1; i >= 0; i-- {
 		if !n.Pulses[i].Silent {

@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// Figures are what people compare between nodes.
+// Figures are the statistics of a node that the dashboard and the metrics show.
 type Figures struct {
 	CPU       *float64  `json:"cpu,omitempty"`     // in percent of all schedulers
 	Memory    int64     `json:"memory"`            // in bytes
 	Waiting   int64     `json:"waiting"`           // processes that wait for a scheduler
-	Mailbox   int64     `json:"mailbox"`           // messages in the longest one
+	Mailbox   int64     `json:"mailbox"`           // length of the longest mailbox
 	Blocked   *int64    `json:"blocked,omitempty"` // processes that have waited for another process or a server for some time
-	Errors    *float64  `json:"errors,omitempty"`  // logged in a second; nil if they aren't counted
+	Errors    *float64  `json:"errors,omitempty"`  // logged per second; nil if they aren't counted
 	Sampled   time.Time `json:"sampled,omitzero"`  // when Mailbox and Blocked were read
 	Processes int64     `json:"processes"`
 	Started   time.Time `json:"started"`
@@ -78,7 +78,7 @@ func (n *Node) application() string {
 	return productIn(applications([]*Node{n}))
 }
 
-// productIn returns the application that the others are parts of, or "" if there is none.
+// productIn returns the application that the other applications belong to, or "" if there is none.
 func productIn(names []string) string {
 	i := slices.IndexFunc(names, func(name string) bool { return slices.Contains(products, name) })
 	return append(names, "")[max(i, 0)]
@@ -97,13 +97,13 @@ type Change struct {
 	Time  time.Time `json:"time"`
 	Nodes []string  `json:"nodes"`
 	Gone  bool      `json:"gone,omitempty"`  // otherwise the nodes have started, unless Ended is set
-	Ended string    `json:"ended,omitempty"` // the kind of a problem that has ended
+	Ended string    `json:"ended,omitempty"` // the kind of a resolved problem
 	Text  string    `json:"text"`
 }
 
 const maxChanges = 20 // that Changes and Resolved each return
 
-// Resolved returns the problems that have ended among the changes of a Journal, the latest first.
+// Resolved returns the resolved problems among the changes of a Journal, newest first.
 func Resolved(journal []Change) (ended []Change) {
 	for _, change := range slices.Backward(journal) {
 		if change.Ended != "" && len(ended) < maxChanges {
@@ -113,8 +113,8 @@ func Resolved(journal []Change) (ended []Change) {
 	return ended
 }
 
-// Changes returns when nodes have started and, from the changes of a Journal, when they have gone, the latest first.
-// Nodes that have started within some minutes are one change.
+// Changes returns when nodes have started and, from the changes of a Journal, when they have left, newest first.
+// Nodes that started within a few minutes of each other are combined into one change.
 func Changes(c Cluster, gone []Change) []Change {
 	const together = 5 * time.Minute
 	v := newView(c)

@@ -33,7 +33,7 @@ func ScanQueries() []Query {
 	return []Query{QueryApplications, QuerySupervisors, QueryContainer, QueryFiles, QuerySettings, QueryDatabase, QueryAlarms, QueryCertificates, QueryQueues}
 }
 
-// State says how a query has ended. A greater one is worse.
+// State is the status of a query. Greater values are worse.
 type State int
 
 // The states. Partial and Failed are problems, and everything but Done is listed as not checked.
@@ -137,7 +137,7 @@ func Checked(c Cluster) (checked, notChecked string) {
 	return Printable(v.summary(done)), notChecked
 }
 
-// summary says which nodes answer, and what was checked on them.
+// summary describes which nodes are responding, and what was checked on them.
 func (v *view) summary(areas []string) string {
 	var erlang, goNodes, hidden, foreign int64
 	isComplete := len(v.Gaps) == 0

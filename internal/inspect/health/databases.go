@@ -11,11 +11,11 @@ import (
 type Database struct {
 	Running []string `json:"running"`           // the nodes that share their data with this one, and itself
 	Known   []string `json:"known"`             // all nodes that should
-	Apart   []string `json:"apart,omitempty"`   // nodes whose data differs since they lost this one, as RabbitMQ says
+	Apart   []string `json:"apart,omitempty"`   // nodes that RabbitMQ reports as partitioned from this one
 	Masters []string `json:"masters,omitempty"` // the only nodes that this one loads its data from, if there are any
-	Origin  string   `json:"origin,omitempty"`  // says when the database was created, and is empty if unknown
+	Origin  string   `json:"origin,omitempty"`  // identifies when the database was created; empty if unknown
 
-	// Raft says that changes need a majority of the nodes, so that the data can't be split.
+	// Raft means that writes need a majority of the nodes, so that the data can't be split.
 	Raft bool `json:"raft,omitempty"`
 }
 
@@ -105,7 +105,7 @@ func (v *view) expects(nodes []*Node, n *Node) *Node {
 	if !n.runs("rabbit") && last.At.Sub(last.Started) < settleTime {
 		return nil // most applications start Mnesia before they join others, unlike RabbitMQ
 	}
-	const atOnce = 5 * time.Second // a member that was asked later may have been joined in between
+	const atOnce = 5 * time.Second // n may have joined a member that was queried later than this
 	for _, member := range nodes {
 		if n.knows(member) || member.Scan.At.Sub(n.Scan.At) > atOnce {
 			continue
@@ -118,7 +118,7 @@ func (v *view) expects(nodes []*Node, n *Node) *Node {
 	return nil
 }
 
-// sidesOf returns the parts of a database that have each gone on alone, the one to keep last. Mnesia doesn't merge
+// sidesOf returns the parts of a database that have diverged, with the one to keep last. Mnesia doesn't merge
 // their data, even when they are connected again.
 func sidesOf(database []*Node) [][]*Node {
 	differ := func(a, b *Node) bool {
@@ -142,7 +142,7 @@ func sidesOf(database []*Node) [][]*Node {
 	sides := groups(database, func(a *Node) []*Node {
 		return slices.DeleteFunc(slices.Clone(database), func(b *Node) bool { return lost[a] == "" || lost[a] != lost[b] })
 	})
-	// A node that has been restarted since may have its data from any side, and has forgotten whom it lost.
+	// A node that has been restarted since may have its data from any side, and has forgotten which nodes it lost.
 	remembers := func(side []*Node) int { return len(lost[side[0]]) + len(side[0].Scan.Database.Apart) }
 	slices.SortStableFunc(sides, func(a, b []*Node) int {
 		return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(remembers(a), remembers(b)))
@@ -231,7 +231,7 @@ func namesOf(nodes []*Node) (names []string) {
 	return names
 }
 
-// productOf returns what people call the database of a node.
+// productOf returns the product name of a node's database.
 func productOf(n *Node) string {
 	switch {
 	case n.runs("rabbit"):

@@ -12,8 +12,8 @@ const (
 	// MaxErrors is the number of errors in a window after which a node stops counting, so that a flood costs no more.
 	MaxErrors = 100
 
-	steadyRate = 0.2 // errors a second that are a warning
-	highRate   = 1   // errors a second that are bad
+	steadyRate = 0.2 // errors per second that cause a warning
+	highRate   = 1   // errors per second that are a bad problem
 	unusual    = 5   // times the usual rate
 
 	learnTime = 10 * time.Minute // before a node has a usual rate
@@ -63,7 +63,7 @@ func (n *Node) LearnErrorRate() {
 	}
 }
 
-// loggedErrors finds a node that has logged errors in several windows in a row. A single burst is no problem.
+// loggedErrors finds a node that has logged errors in several windows in a row. A single burst isn't reported.
 func loggedErrors(v *view, n *Node) []Problem {
 	windows := recent(n.Errors, Confirmations)
 	if windows == nil {

@@ -56,7 +56,7 @@ func GapsAmong(nodes []Node) []Gap {
 const MaxGaps = 100
 
 // Gaps returns the gaps between nodes. unseen maps each node to those it reports as not connected. A pair counts only
-// if both nodes report it, because one of them may have answered before they connected.
+// if both nodes report it, because one of them may have responded before they connected.
 func Gaps(unseen map[string][]string) []Gap {
 	names := slices.Sorted(maps.Keys(unseen))
 	reported, apart := make([]bitset.Set, len(names)), make([]bitset.Set, len(names)) // the nodes that each node lacks

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Ending says how a node has ended. It is empty for one that has just disappeared, as when it is killed.
+// Ending describes how a node terminated. It is empty if the node simply disappeared, for example because it was killed.
 type Ending string
 
 // The endings.
@@ -102,7 +102,7 @@ func (r *Roster) Update(now time.Time, nodes []*Node) (lost []string) {
 	return lost
 }
 
-// vacate records that the node of a seat has gone. Guests and spare nodes that shut down aren't missed.
+// vacate records that the node of a seat has left. Guests and spare nodes that shut down aren't missed.
 func (s *seat) vacate(now time.Time) {
 	s.Time, s.Ending = now, s.node.Ending
 	s.Excused = s.guest || s.spare && s.Ending == Stopped
@@ -132,14 +132,14 @@ func (r *Roster) IsGuest(name string) bool {
 	return s != nil && s.guest && s.spare && s.node.Scan != nil && r.hasApplications
 }
 
-// Dismiss forgets a node that has gone. It reports whether there was one.
+// Dismiss forgets a node that has left. It reports whether there was one.
 func (r *Roster) Dismiss(name string) bool {
 	_, known := r.gone[name]
 	delete(r.gone, name)
 	return known
 }
 
-// Gone returns the nodes that have gone, the first one first.
+// Gone returns the nodes that have left, oldest first.
 func (r *Roster) Gone(now time.Time) (all []Gone) {
 	for _, s := range r.gone {
 		g := s.Gone
@@ -221,7 +221,7 @@ func missing(v *view) (found []Problem) {
 			Kind:  KindMissing,
 			Level: badIf(gone[name].Ending != Stopped),
 			Nodes: []string{name},
-			Text:  name + " is missing", // with its host, where people have to look
+			Text:  name + " is missing", // with its host, so that users know where to look
 			many:  "are missing",
 			Note:  "missing",
 			Why:   why[name],

@@ -8,11 +8,11 @@ import (
 )
 
 const (
-	leastGrowth = 1 << 20          // bytes a second from which on growth matters
+	leastGrowth = 1 << 20          // the lowest growth rate that matters, in bytes per second
 	burstTime   = 10 * time.Second // for which binaries and processes may grow until their garbage is collected
 )
 
-// Inside describes who holds the memory of a node, and who does its work.
+// Inside lists the largest and busiest processes, tables and queues of a node.
 type Inside struct {
 	At      time.Time `json:"at"`                // by our clock
 	Largest []Process `json:"largest"`           // by their memory, with binaries
@@ -36,7 +36,7 @@ type Process struct {
 	Memory   int64  `json:"memory"`   // in bytes, without large binaries
 	Binaries int64  `json:"binaries"` // its share of large binaries, in bytes
 	Messages int64  `json:"messages"`
-	Work     int64  `json:"work"` // reductions in a second; on a Go node, messages and calls
+	Work     int64  `json:"work"` // reductions per second; on a Go node, messages and calls
 }
 
 // Table is an ETS table.
@@ -102,7 +102,7 @@ func (in *Inside) holder(held func(Process) int64) string {
 	return "; " + p.Name + " holds " + size(held(p))
 }
 
-// growth finds parts of the memory that have grown all the time, and will soon fill it.
+// growth finds parts of the memory that have grown steadily, and will soon exhaust it.
 func growth(v *view, n *Node) []Problem {
 	var found []Problem
 	last, _ := n.Latest()
@@ -137,7 +137,7 @@ func (n *Node) MayGrow() bool {
 	})
 }
 
-// fills returns by how many bytes a second a part of the memory grows, or 0 if that is no problem.
+// fills returns the growth of a part of the memory in bytes per second, or 0 if it is harmless.
 func (n *Node) fills(p part) float64 {
 	rate, took := n.growthOf(p.size, leastGrowth)
 	if rate == 0 || took < p.least || n.Scan == nil || n.Scan.Free <= 0 || n.fullIn(rate) > soonFull {
@@ -146,13 +146,13 @@ func (n *Node) fills(p part) float64 {
 	return rate
 }
 
-// fullIn returns how long the free memory lasts, at so many bytes a second.
+// fullIn returns how long the free memory lasts, at a rate in bytes per second.
 func (n *Node) fullIn(rate float64) time.Duration {
 	return time.Duration(float64(n.Scan.Free) / rate * float64(time.Second))
 }
 
-// growthOf returns by how much a second a figure has steadily grown, or 0 if by less than minRate, and for how long.
-// Garbage comes and goes, so it compares the least value in each third of the pulses.
+// growthOf returns a value's steady growth per second, or 0 if that is below minRate, and how long it has grown.
+// It compares the minimum of each third of the pulses, so that uncollected garbage doesn't count as growth.
 func (n *Node) growthOf(size func(Pulse) int64, minRate float64) (rate float64, took time.Duration) {
 	pulses := slices.DeleteFunc(slices.Clone(n.Pulses), func(p Pulse) bool { return p.Silent })
 	if len(pulses) < 3 {

@@ -173,7 +173,7 @@ func TestRules(t *testing.T) {
 		{"many nodes have the same problem", []Node{
 			well("a@h", each(func(i int, p *Pulse) { p.Silent = true })), well("b@h", each(func(i int, p *Pulse) { p.Silent = true })),
 			well("c@h", each(func(i int, p *Pulse) { p.Silent = true })),
-		}, []string{"a, b and c are connected but aren't responding"}},
+		}, []string{"a, b and c are connected but don't answer queries"}},
 		{"at the limit", []Node{well("a@h", each(func(_ int, p *Pulse) { p.Atoms = Usage{80, 100} }))}, nil},
 		{"over the limit", []Node{well("a@h", each(func(_ int, p *Pulse) { p.Atoms = Usage{81, 100} }))},
 			[]string{"a is using 81 of its 100 atoms"}},

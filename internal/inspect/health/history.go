@@ -14,22 +14,22 @@ const (
 	mostPoints  = 60               // in the line of a node
 )
 
-// History keeps the figures of nodes for an hour, also while they restart. The zero value is empty.
+// History keeps the statistics of nodes for an hour, even across restarts. The zero value is empty.
 type History struct {
-	nodes map[string][]Point // the latest last
+	nodes map[string][]Point // oldest first
 }
 
-// Point has the highest figures of a node in a step of time.
+// Point holds the peak values of a node in one time step.
 type Point struct {
 	Time    int64   `json:"time"`    // at which the step begins, in Unix seconds
 	CPU     float64 `json:"cpu"`     // in percent of all schedulers
 	Memory  int64   `json:"memory"`  // in bytes
-	Mailbox int64   `json:"mailbox"` // messages in the longest one
+	Mailbox int64   `json:"mailbox"` // length of the longest mailbox
 	Blocked int64   `json:"blocked"` // see Figures
-	Errors  float64 `json:"errors"`  // logged in a second
+	Errors  float64 `json:"errors"`  // logged per second
 }
 
-// Trends has a line for each node. Steps in which a node hasn't answered have no point.
+// Trends holds a time series for each node. Steps in which a node didn't respond have no point.
 type Trends struct {
 	Step  int64              `json:"step_s"` // the same for all lines
 	Nodes map[string][]Point `json:"nodes"`
@@ -68,7 +68,7 @@ func addPoint(line []Point, p Point, step time.Duration) []Point {
 	return line
 }
 
-// Forget removes what is older than an hour, and with it the names of nodes that have gone.
+// Forget removes what is older than an hour, and with it the names of nodes that have left.
 func (h *History) Forget(now time.Time) {
 	oldest := now.Add(-historyTime).Unix()
 	for name, line := range h.nodes {

@@ -38,7 +38,7 @@ func overload(v *view, n *Node) []Problem {
 	}}
 }
 
-// shortOfCPU says why processes wait for CPU time: the node uses all that it may have, or others use it.
+// shortOfCPU explains why processes wait for CPU time: the node has used up its share, or other programs are using it.
 func (n *Node) shortOfCPU(pulses []Pulse) (why, fix string) {
 	first, last := pulses[0], pulses[len(pulses)-1]
 	used := float64(last.CPU-first.CPU) / float64(max(last.At.Sub(first.At), 1))

@@ -8,7 +8,7 @@ import (
 // Journal follows the problems of each node, and keeps the latest changes. The zero value is ready to use.
 type Journal struct {
 	open    map[incidentKey]incident
-	changes []Change // the latest last
+	changes []Change // oldest first
 }
 
 type incidentKey struct{ kind, node, subject string }
@@ -53,5 +53,5 @@ func (j *Journal) Add(c Change) {
 	j.changes = append(recent(j.changes, min(len(j.changes), maxGone)), c)
 }
 
-// Changes returns the latest changes, the latest last.
+// Changes returns the recent changes, oldest first.
 func (j *Journal) Changes() []Change { return slices.Clone(j.changes) }

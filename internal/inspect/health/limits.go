@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The thresholds have no settings: what isn't wrong on most clusters isn't reported.
+// The thresholds aren't configurable. They are chosen to indicate a problem on most clusters.
 const (
 	nearLimit = 0.8             // of atoms, processes and ports
 	nearFull  = 0.9             // of memory and open files
@@ -71,7 +71,7 @@ func limits(v *view, n *Node) (found []Problem) {
 	return found
 }
 
-// files finds a node with almost as many open files as it may have.
+// files finds a node that is close to its open file limit.
 func files(v *view, n *Node) []Problem {
 	if !n.Scan.Files.near(nearFull) {
 		return nil
@@ -84,7 +84,7 @@ func files(v *view, n *Node) []Problem {
 	})}
 }
 
-// nearLimit completes the problem of a node that is running out of something, and names who holds most of it.
+// nearLimit completes the problem of a node that is running out of something, and names the largest consumer.
 func (v *view) nearLimit(n *Node, u Usage, what string, p Problem) Problem {
 	p.Text = fmt.Sprintf("%s is using %s of its %s %s", v.short[n.Name], count(u.Used), count(u.Limit), what)
 	p.many = "are running out of " + what

@@ -11,7 +11,7 @@ const (
 	longMailbox = 10000 // messages that are a problem by themselves
 )
 
-// Mailbox describes a process, and the messages that wait for it.
+// Mailbox describes a process, and the length of its mailbox.
 type Mailbox struct {
 	Messages   int64    `json:"messages,omitempty"`
 	Name       string   `json:"name"`            // its registered name, or its pid
@@ -94,7 +94,7 @@ func (n *Node) queuedAt(j *jam) *Mailbox {
 }
 
 // progress compares a mailbox of the latest sample with the earliest of the samples in a row that have it. It returns
-// when the mailbox will be empty, or 0 if it doesn't shrink, and whether its process has stood still.
+// when the mailbox will be empty, or 0 if it doesn't shrink, and whether its process is stuck.
 func (n *Node) progress(m Mailbox) (emptyIn time.Duration, isStuck bool) {
 	last, seen := n.Samples[len(n.Samples)-1], 0
 	for _, s := range slices.Backward(n.Samples) {
@@ -114,8 +114,8 @@ func (n *Node) progress(m Mailbox) (emptyIn time.Duration, isStuck bool) {
 	return emptyIn, isStuck && emptyIn == 0
 }
 
-// mailboxes finds processes that don't keep up with their messages. That is bad if callers wait too long, or if much work
-// stands still. Of the processes that wait for the same one, it reports the one with the most messages.
+// mailboxes finds processes that don't keep up with their messages. That is bad if callers wait too long, or if a long
+// mailbox is stuck. Of the processes that wait for the same one, it reports the one with the most messages.
 func mailboxes(v *view, n *Node) (found []Problem) {
 	if len(n.Samples) == 0 {
 		return nil
@@ -158,7 +158,7 @@ func (m *Mailbox) isDeadlocked() bool {
 	return slices.ContainsFunc(m.chain(), func(called Mailbox) bool { return called.Name == m.Name })
 }
 
-// explain says what a process is doing, and returns the process that has to proceed before this one can.
+// explain describes what a process is doing, and returns the process that has to proceed before this one can.
 func explain(m Mailbox) (why, fix string, cause Mailbox) {
 	why, cause = Module(m.Name), m
 	for _, cause = range m.chain() {

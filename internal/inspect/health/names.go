@@ -59,7 +59,7 @@ func bare(host string) string {
 	return first
 }
 
-// individual matches the end of a name that only tells nodes with the same task apart.
+// individual matches the end of a name that only distinguishes nodes with the same role.
 var individual = regexp.MustCompile(`(?:` + strings.Join([]string{
 	`[-_.]?\d+`, // web12
 	`-[bcdfghjklmnpqrstvwxz2456789]{6,10}-[bcdfghjklmnpqrstvwxz2456789]{5}`, // a pod of a Deployment of Kubernetes
@@ -67,7 +67,7 @@ var individual = regexp.MustCompile(`(?:` + strings.Join([]string{
 	`[-_.](?:\d+[a-f]|[a-f]+\d)[0-9a-f]{5,}`, // a commit, or a machine on Fly.io
 }, "|") + `)$`)
 
-// Role returns what the names of nodes with the same task have in common: "web" for web1@10.0.0.1. It leaves out hosts,
+// Role returns what the names of nodes with the same purpose have in common: "web" for web1@10.0.0.1. It leaves out hosts,
 // numbers, and what Kubernetes and Fly.io add to names.
 func Role(name string) string {
 	alive, _ := parts(name)
@@ -95,10 +95,10 @@ func enumerate(names []string) string {
 	return strings.Join(names[:last], ", ") + " and " + names[last]
 }
 
-// isPlain reports whether a shell takes a name as it is.
+// isPlain reports whether a name is safe in a shell without quoting.
 var isPlain = regexp.MustCompile(`^\w[\w.@:-]*$`).MatchString
 
-// command returns a command for people to copy, or none if one of the names in it has special characters.
+// command returns a command for users to copy, or none if one of the names in it has special characters.
 func command(format string, names ...string) []string {
 	arguments := make([]any, len(names))
 	for i, name := range names {

@@ -24,7 +24,7 @@ const (
 	KindStranger    = "stranger"    // a node isn't in the database of others, which expect it there
 	KindMajority    = "majority"    // RabbitMQ or a Ra cluster has lost it
 	KindMasters     = "masters"     // a node loads its data only from some others
-	KindSilent      = "silent"      // a node doesn't answer
+	KindSilent      = "silent"      // a node isn't responding
 	KindAlarm       = "alarm"       // RabbitMQ blocks publishers
 	KindReport      = "report"      // an alarm that Erlang or an application has set
 	KindMissing     = "missing"     // a node that should be there isn't connected
@@ -36,10 +36,10 @@ const (
 	KindStopped     = "stopped"     // an application
 	KindWaiting     = "waiting"     // many processes are stuck in one place
 	KindErrors      = "errors"      // are logged at an unusual rate
-	KindCrashes     = "crashes"     // a node is lost again and again
+	KindCrashes     = "crashes"     // a node keeps going down
 	KindUnchecked   = "unchecked"   // a query has failed
-	KindMailbox     = "mailbox"     // a long one
-	KindQueue       = "queue"       // a long one of RabbitMQ
+	KindMailbox     = "mailbox"     // a mailbox is long
+	KindQueue       = "queue"       // a RabbitMQ queue is long
 	KindService     = "service"     // of a Go node, whose calls wait
 	KindLink        = "link"        // a connection is full
 	KindGap         = "gap"         // nodes aren't connected to each other
@@ -47,12 +47,12 @@ const (
 	KindDisk        = "disk"        // is slow
 	KindTables      = "tables"      // ETS tables grow
 	KindGrowth      = "growth"      // of the memory for binaries or processes
-	KindRestarts    = "restarts"    // a process crashes again and again
+	KindRestarts    = "restarts"    // a process keeps crashing
 	KindVersions    = "versions"    // differ
 	KindClock       = "clock"       // differs
-	KindCertificate = "certificate" // ends soon
+	KindCertificate = "certificate" // expires soon
 	KindDiscovery   = "discovery"   // a source of nodes fails
-	KindNoStrategy  = "no_strategy" // gonode run looks for no nodes
+	KindNoStrategy  = "no_strategy" // gonode run has no discovery strategy
 
 	// The next two have the names of settings that differ.
 	KindTicks       = "net_ticktime"
@@ -113,27 +113,27 @@ func Kinds() (all []string) {
 	return all
 }
 
-// Problem is something that is wrong, in sentences for people.
+// Problem is a human-readable description of something that is wrong.
 type Problem struct {
 	Kind  string   `json:"kind"`
 	Level string   `json:"level"`
-	Nodes []string `json:"nodes"` // those that it concerns, the worst first
+	Nodes []string `json:"nodes"` // the affected nodes, worst first
 
-	Service string `json:"service,omitempty"` // the one of a Go node that it concerns
+	Service string `json:"service,omitempty"` // the affected service of a Go node
 
 	Text  string   `json:"text"` // what is wrong, in one sentence without a full stop
 	Note  string   `json:"note"` // the same in two or three words, beside the name of a node
 	Why   string   `json:"why"`
 	Stack []string `json:"stack,omitempty"` // of the process that causes it
 	Fix   string   `json:"fix"`
-	Run   []string `json:"run,omitempty"` // commands for people to copy
+	Run   []string `json:"run,omitempty"` // commands for users to copy
 
 	Sides [][]string `json:"sides,omitempty"` // of a split, the smallest first
 	Each  []Problem  `json:"each,omitempty"`  // one for each node, if many have the same problem
-	Gone  bool       `json:"gone,omitempty"`  // the node was a member, and people can dismiss it
+	Gone  bool       `json:"gone,omitempty"`  // the node was a member, and users can dismiss it
 
 	many   string // Text without the name, for several nodes
-	source string // the topology that it concerns
+	source string // the affected topology
 }
 
 // Find returns the problems of a cluster, with bad ones before warnings. A problem that affects several nodes is listed
@@ -206,7 +206,7 @@ func join(first, second func(*view) []Problem) func(*view) []Problem {
 type view struct {
 	Cluster
 	connected []*Node           // without those that are missing. Scan is never nil
-	short     map[string]string // the names for people
+	short     map[string]string // display names
 	byName    map[string]*Node
 	rules     []rule
 }
@@ -233,7 +233,7 @@ func newView(c Cluster) *view {
 	return v
 }
 
-// shorts returns the names for people.
+// shorts returns the display names of nodes.
 func (v *view) shorts(names []string) []string {
 	short := make([]string, len(names))
 	for i, name := range names {

@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// LongQueue is the number of messages from which on a queue of RabbitMQ is long.
+// LongQueue is the number of messages at which a RabbitMQ queue counts as long.
 const LongQueue = 50000
 
-// Queue is a queue of RabbitMQ on the node that leads it.
+// Queue is a RabbitMQ queue, as reported by the node of its leader.
 type Queue struct {
 	Name           string `json:"name"`
 	Host           string `json:"host"`  // the virtual host
@@ -17,7 +17,7 @@ type Queue struct {
 	Consumers      int64  `json:"consumers"`
 }
 
-// queues finds long queues of RabbitMQ that nobody empties. One with consumers may get shorter.
+// queues finds long RabbitMQ queues that aren't being drained. A backlog with active consumers may still shrink.
 func queues(v *view, n *Node) []Problem {
 	const most = 3
 	var found []Problem

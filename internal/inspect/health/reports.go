@@ -70,7 +70,7 @@ func reports(v *view, n *Node) []Problem {
 	return found
 }
 
-// certificates finds a node whose certificate ends soon.
+// certificates finds a node whose certificate expires soon.
 func certificates(v *view, n *Node) []Problem {
 	last, once := n.Latest()
 	if !once || len(n.Scan.Certificates) == 0 {

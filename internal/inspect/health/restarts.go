@@ -16,7 +16,7 @@ const (
 	gaveUp       = "shutdown" // the reason of a supervisor whose children crash too often
 )
 
-// Restarts says how often a supervised process has restarted in some time.
+// Restarts counts how often a supervised process has restarted in a period.
 type Restarts struct {
 	Name  string    `json:"name"`
 	Count int64     `json:"count"`
@@ -61,7 +61,7 @@ func (n *Node) restartsWithin(d time.Duration) []Restarts {
 	return slices.DeleteFunc(sums, func(r Restarts) bool { return r.Count < ManyRestarts })
 }
 
-// restarts finds processes that crash again and again. It only names a supervisor if it doesn't know the child.
+// restarts finds processes that keep crashing. It only names a supervisor if it doesn't know the child.
 func restarts(v *view, n *Node) []Problem {
 	const most = 3
 	all, lately := n.restartsWithin(restartsTime), n.restartsWithin(time.Minute)

@@ -19,7 +19,7 @@ func silent(v *view, n *Node) []Problem {
 		Kind:  KindSilent,
 		Level: Bad,
 		Text:  v.short[n.Name] + " is connected but isn't responding",
-		many:  "are connected but aren't responding",
+		many:  "are connected but don't answer queries",
 		Note:  "not responding",
 		Why:   why,
 		Fix:   "Check its host. If the node doesn't recover, restart it.",
@@ -48,7 +48,7 @@ func alarms(v *view, n *Node) []Problem {
 	}}
 }
 
-// stopped finds applications that have ended by themselves. One that was stopped on purpose isn't started any more.
+// stopped finds applications that have exited on their own. One that was stopped on purpose is no longer listed as started.
 func stopped(v *view, n *Node) []Problem {
 	var found []Problem
 	for _, a := range n.Scan.Applications {

@@ -59,7 +59,7 @@ func gaps(v *view) []Problem {
 	return found
 }
 
-// sources finds ways to find nodes that fail, and a gonode run without any.
+// sources finds failing discovery sources, and a gonode run without any.
 func sources(v *view) []Problem {
 	var found []Problem
 	for _, name := range slices.Sorted(maps.Keys(v.Sources)) {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-const clockOff = time.Second // from which on clocks differ
+const clockOff = time.Second // the smallest clock skew that is reported
 
 // clocks finds nodes whose clocks are wrong: they differ from those of most other nodes.
 func clocks(v *view) []Problem {
@@ -61,7 +61,7 @@ func wrongClock(text string, nodes ...string) Problem {
 	}
 }
 
-// versions finds nodes that run another version of an application, or of Erlang, than most nodes with the same task.
+// versions finds nodes that run another version of an application, or of Erlang, than most nodes with the same role.
 func versions(v *view) []Problem {
 	roles := v.byRole()
 	var found []Problem
@@ -73,7 +73,7 @@ func versions(v *view) []Problem {
 	return found
 }
 
-// differ compares nodes with the same task. It reports only the application that was started last, since that is the
+// differ compares nodes with the same role. It reports only the application that was started last, since that is the
 // product itself, and others are parts of it.
 func (v *view) differ(nodes []*Node) (Problem, bool) {
 	for _, application := range append(applications(nodes), "Erlang/OTP") {
@@ -109,7 +109,7 @@ func (v *view) differ(nodes []*Node) (Problem, bool) {
 	return Problem{}, false
 }
 
-// applications returns the applications of all nodes, the latest started first. Those of Erlang and Elixir themselves
+// applications returns the applications of all nodes, most recently started first. Those of Erlang and Elixir themselves
 // are left out: they differ if the releases do.
 func applications(nodes []*Node) []string {
 	var names []string
@@ -125,7 +125,7 @@ func applications(nodes []*Node) []string {
 	return names
 }
 
-// products are the applications that people know a node by. Their plugins start later.
+// products are the applications that identify a node to users. Their plugins start later.
 var products = []string{"ejabberd", "emqx", "rabbit"}
 
 var ofErlang = strings.Fields(`asn1 common_test compiler crypto debugger dialyzer diameter edoc eldap erl_interface et

@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	crowd       = 10              // calls that wait for a service, from which on it is looked at
-	callTimeout = 5 * time.Second // after which callers in Erlang and Elixir give up, unless they say otherwise
+	crowd       = 10              // the number of waiting calls at which a service is examined
+	callTimeout = 5 * time.Second // the default call timeout in Erlang and Elixir
 )
 
-// services finds services of Go nodes that hang, or whose callers give up before their turn comes.
+// services finds services of Go nodes that are stuck, or whose callers time out while they wait.
 func services(v *view, n *Node) []Problem {
 	last, _ := n.Latest()
 	var found []Problem
@@ -35,7 +35,7 @@ func services(v *view, n *Node) []Problem {
 	return found
 }
 
-// firstWaiting returns the first of the latest answers in a row in which calls wait for a service.
+// firstWaiting returns the earliest of the latest consecutive pulses in which calls were waiting for a service.
 func (n *Node) firstWaiting(service string) (at time.Time, first contract.Calls, known bool) {
 	for _, p := range slices.Backward(n.Pulses) {
 		i := slices.IndexFunc(p.Services, func(s contract.Calls) bool { return s.Name == service && s.Waiting >= crowd })

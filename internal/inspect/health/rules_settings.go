@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// ownClockOff is how far the time within a node may differ from the clock of its machine. Erlang corrects small
+// ownClockOff is how far the Erlang system time of a node may differ from its OS clock. Erlang corrects small
 // differences by itself, at one percent.
 const ownClockOff = 10 * time.Second
 
-// ownClock finds a node whose time differs from that of its machine. Programs and logs use the time of the node.
+// ownClock finds a node whose Erlang system time, which programs and logs use, differs from its OS clock.
 func ownClock(v *view, n *Node) []Problem {
 	last, _ := n.Latest()
 	if last.Own.Abs() < ownClockOff {

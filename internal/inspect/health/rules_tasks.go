@@ -10,7 +10,7 @@ import (
 // startTime is how long an application may take to start.
 const startTime = 2 * time.Minute
 
-// byRole returns the connected nodes by their tasks.
+// byRole groups the connected nodes by role.
 func (v *view) byRole() map[string][]*Node {
 	roles := map[string][]*Node{}
 	for _, n := range v.connected {
@@ -19,8 +19,8 @@ func (v *view) byRole() map[string][]*Node {
 	return roles
 }
 
-// idle finds nodes on which an application doesn't run, although it runs on most others with the same task. If several
-// don't run, it names the product that the others are parts of.
+// idle finds nodes on which an application doesn't run, although it runs on most others with the same role. If several
+// don't run, it names the product that they belong to.
 func idle(v *view) (found []Problem) {
 	roles := v.byRole()
 	for _, role := range slices.Sorted(maps.Keys(roles)) {

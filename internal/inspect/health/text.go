@@ -78,7 +78,7 @@ func SourceName(name string) string {
 	return strings.ReplaceAll(name, "'", "")
 }
 
-// frames returns a stack for people.
+// frames formats a stack for display.
 func frames(stack []string) (all []string) {
 	for _, frame := range stack {
 		all = append(all, Module(frame))

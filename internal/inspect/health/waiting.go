@@ -9,16 +9,16 @@ import (
 )
 
 const (
-	// Hold is the time between the two looks at the processes that make up a Sample.
+	// Hold is the time between the two snapshots of the processes that make up a Sample.
 	Hold = 1500 * time.Millisecond
 
 	// Confirmations is the number of recent results in which a symptom must appear.
 	Confirmations = 3
 
-	queueTime = 2 * time.Second  // from which on callers wait too long for a process
+	queueTime = 2 * time.Second  // a wait for a process is too long at this duration
 	hangTime  = 15 * time.Second // the same for anything else, which may be work that takes long
 
-	fewCallers = 5  // from which on callers that queue up are a problem
+	fewCallers = 5  // the smallest number of queued callers that is a problem
 	someStuck  = 10 // processes that are a warning even if no more arrive
 	pileUp     = 20 // by which a crowd has to grow if nothing else shows that it is stuck
 	manyStuck  = 50 // processes that are bad even if no more arrive
@@ -102,12 +102,12 @@ type jam struct {
 	Crowd
 	wait    time.Duration // of each process; 0 if none has left
 	retries bool          // its processes run now and then, but come back to the same place
-	level   string        // empty if it is no problem by itself
+	level   string        // empty if it isn't a problem by itself
 }
 
 // jams returns the jams of a node, the largest first.
 //
-// A busy job queue and idle workers also form crowds, but these have a fixed size. What tells an outage from them is that
+// A busy job queue and idle workers also form crowds, but these have a fixed size. What sets an outage apart is that
 // requests keep arriving while few leave. A crowd that doesn't change is only bad if it is large.
 func (n *Node) jams() (all []jam) {
 	// A pool may drop all its callers at once, so a crowd may be missing from a sample now and then.
@@ -200,18 +200,18 @@ func waiting(v *view, n *Node) (found []Problem) {
 	return found
 }
 
-// isInFile reports whether the process is in an operation on a file.
+// isInFile reports whether the process is in a file operation.
 func (m *Mailbox) isInFile() bool {
 	return len(m.Stack) > 0 && strings.HasPrefix(m.Stack[0], "prim_file:")
 }
 
-// FilesBlocked reports whether all schedulers for files were busy at the latest pulse.
+// FilesBlocked reports whether all dirty I/O schedulers were busy at the latest pulse.
 func (n *Node) FilesBlocked() bool {
 	last, _ := n.Latest()
 	return last.FileTasks.Limit > 0 && last.FileTasks.Used >= last.FileTasks.Limit
 }
 
-// slowDisk finds a node on which operations on files take seconds. Opening and reading only count if they block all other
+// slowDisk finds a node on which file operations take seconds. Opening and reading only count if they block all other
 // operations, since a pipe or a device may take any time for them.
 func slowDisk(v *view, n *Node) []Problem {
 	for _, j := range n.jams() {

@@ -1,4 +1,4 @@
-// The connections that are missing. Those that are there need no line.
+// Draws the missing connections. Working connections aren't drawn.
 
 import { fontOf, shape } from "./dom.js"
 

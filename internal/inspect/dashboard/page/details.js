@@ -1,4 +1,4 @@
-// The selected node or problem: why, what to do, and its figures beside those of nodes with the same task.
+// The selected node or problem: why, what to do, and its statistics compared with nodes of the same role.
 
 import { clock, duration, element, link, linkTo, milliseconds, number, percent, size } from "./dom.js"
 import { course } from "./history.js"
@@ -35,7 +35,7 @@ function explain(p, repeat) {
   ].filter(Boolean)
 }
 
-// columns are the figures of a node. The last value tells from which difference on one is conspicuous.
+// columns are the statistics of a node. The last value is the smallest difference from its peers that is highlighted.
 export const columns = [
   ["CPU", f => f.cpu, percent, 20], ["Memory", f => f.memory, size, 100e6], ["Errors/s", f => f.errors, number, 0.5],
   ["Blocked processes", f => f.blocked, number, 5], ["Longest mailbox", f => f.mailbox, number, 100], ["Processes", f => f.processes, number, 1000],

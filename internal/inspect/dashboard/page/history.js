@@ -1,4 +1,4 @@
-// The figures of the last hour: a small line for each node, and larger ones for the selected node.
+// The statistics of the last hour: small charts for each node, and larger ones for the selected node.
 
 import { clock, duration, element, link, number, percent, shape, size } from "./dom.js"
 
@@ -19,7 +19,7 @@ function period(trends) {
 
 const highest = (points, key) => points.reduce((most, p) => p[key] > most[key] ? p : most)
 
-// chart draws one figure of a node from 0 to top. The line has a gap where the node didn't answer.
+// chart draws one figure of a node from 0 to top. The line has a gap where the node didn't respond.
 function chart(points, key, top, { begin, end, pause }) {
   const runs = []
   points.forEach((p, i) => {

@@ -1,4 +1,4 @@
-// What is inside the node that was clicked on: who holds its memory, and who does its work.
+// The resource usage of the selected node: its memory, and its largest and busiest processes.
 
 import { clock, element, number, size } from "./dom.js"
 

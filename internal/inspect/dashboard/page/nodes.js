@@ -1,9 +1,9 @@
-// The nodes of the cluster: up to three as a ring with their connections, more as a list for each task.
+// The nodes of the cluster: up to three as a ring with their connections, more as a list for each role.
 
 import { cuts, pairsApart } from "./cuts.js"
 import { element, fontOf, linkTo, percent, shape, size } from "./dom.js"
 
-const crowd = 120 // nodes from which on the healthy ones have no names
+const crowd = 120 // in larger clusters, healthy nodes are shown without names
 
 // problemOf returns the worst problem of each node.
 export function problemOf(problems) {
@@ -26,7 +26,7 @@ export function nodes(section, cluster, selected, found) {
 
 const collator = new Intl.Collator("en", { numeric: true })
 
-// byName compares members, so that those with the same task are together, and web2 comes before web10.
+// byName compares members, so that those with the same role are together, and web2 comes before web10.
 export const byName = (a, b) => collator.compare(a.role, b.role) || collator.compare(a.node, b.node)
 
 // attributes returns those that all forms of a node have in common.
@@ -38,7 +38,7 @@ function attributes(m, selected) {
   }
 }
 
-// name returns what a node is called. People have to look for a missing one, so they need its full name.
+// name returns the label of a node. Users need the full name to find a missing node.
 const name = m => m.status === "up" ? m.label : m.node
 
 // ring returns nothing if the names don't fit.

@@ -1,4 +1,4 @@
-// The page of a cluster. It asks for the members every two seconds, and shows them with what is wrong.
+// The dashboard. It polls for the members every two seconds, and shows them with their problems.
 
 import { callRow, callRows } from "./calls.js"
 import { columns, details, shown as listed } from "./details.js"
@@ -16,8 +16,8 @@ const $ = id => document.getElementById(id)
 let cluster // the latest response
 let trends = { nodes: {} }, trendsAsked = 0
 let inquiry = {} // of the node that was clicked on
-let dwelling // a timer, so that the keys can pass nodes without asking each
-let lost // when it stopped coming
+let dwelling // a timer, so that moving through the nodes with the keyboard doesn't query each one
+let lost // when requests began to fail
 let order // of the table: a column, or undefined for problems first
 
 // selected returns the node and the problem in the address of the page, or the worst problem.
@@ -40,7 +40,7 @@ async function get(path, limit = patience) {
   return answer.json()
 }
 
-// inquire asks what is inside a node. That costs the node a look at all its processes, so it isn't repeated unless somebody asks.
+// inquire fetches the top processes of a node. The node has to scan all its processes, so this is only repeated on request.
 async function inquire({ node, figures }) {
   const own = inquiry = { node, figures }
   try {
@@ -146,7 +146,7 @@ function problems(now) {
   return more.length > 0 ? [...links, element("details", {}, element("summary", {}, `${more.length} more`), ...more)] : links
 }
 
-// list shows the nodes, their lines, and the table of their figures.
+// list shows the nodes, their charts, and the table of statistics.
 function list() {
   const text = $("search").value.trim().toLowerCase()
   const found = text ? new Set(cluster.members.map(m => m.node).filter(name => name.toLowerCase().includes(text))) : undefined
