@@ -89,7 +89,7 @@ func (c *Config) options() []option {
 			flag:"name" type:"name@host"
 			help:"name of the node; a host with a dot or an IP address makes it a long name, as with erl -name"`),
 		key(&n.Hidden, nil, `config:"hidden" default:"false" flag:"hidden"
-			help:"run a hidden node, which other nodes don't list in nodes()"`),
+			help:"run a hidden node, which other nodes don't list in nodes(); the default if a topology has form"`),
 		key(&n.Listen, into(input.Checked(input.Address, node.CheckListen)), `config:"listen" example:"127.0.0.1:0"
 			default:"(a free port, on the address in the node name)" flag:"listen" type:"host:port"
 			help:"address to listen on, or host:first-last for a free port in a range"`),

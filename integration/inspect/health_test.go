@@ -371,7 +371,7 @@ func startSickNodes(c *harness.Cluster) (says []string) {
 		"Mnesia is split: ",
 		"db3@127.0.0.1 is missing",
 		"aren't connected",
-		"stuck1 is connected but isn't responding",
+		"stuck1 is connected, but doesn't answer",
 		"db1 can't send to stuck1 fast enough: ",
 	)
 }

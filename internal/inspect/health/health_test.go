@@ -60,7 +60,7 @@ func sampled(samples ...Sample) func(*Node) {
 func TestSick(t *testing.T) {
 	found := Find(recorded(t, "testdata/sick.json"))
 	require.Equal(t, []string{
-		"stuck1 is connected but isn't responding",
+		"stuck1 is connected, but doesn't answer",
 		"db3@127.0.0.1 is missing",
 		"full1 is using 27,894 of its 30,000 atoms",
 		"full1 is using 906 of its 1,024 processes",
@@ -169,11 +169,11 @@ func TestRules(t *testing.T) {
 		{"a node that has answered nothing yet", []Node{{Name: "a@h"}}, nil},
 		{"a single answer is late", []Node{well("a@h", each(func(i int, p *Pulse) { p.Silent = i == 2 }))}, nil},
 		{"two answers are missing", []Node{well("a@h", each(func(i int, p *Pulse) { p.Silent = i > 0 }))},
-			[]string{"a is connected but isn't responding"}},
+			[]string{"a is connected, but doesn't answer"}},
 		{"many nodes have the same problem", []Node{
 			well("a@h", each(func(i int, p *Pulse) { p.Silent = true })), well("b@h", each(func(i int, p *Pulse) { p.Silent = true })),
 			well("c@h", each(func(i int, p *Pulse) { p.Silent = true })),
-		}, []string{"a, b and c are connected but don't answer queries"}},
+		}, []string{"a, b and c are connected, but don't answer"}},
 		{"at the limit", []Node{well("a@h", each(func(_ int, p *Pulse) { p.Atoms = Usage{80, 100} }))}, nil},
 		{"over the limit", []Node{well("a@h", each(func(_ int, p *Pulse) { p.Atoms = Usage{81, 100} }))},
 			[]string{"a is using 81 of its 100 atoms"}},

@@ -17,9 +17,9 @@ func TestJournal(t *testing.T) {
 	}
 	a, b, c := silent("a@h"), silent("b@h"), silent("c@h")
 	require.Len(t, track(0, Cluster{Nodes: []Node{a, b, well("c@h")}})[0], 2)
-	require.Equal(t, [2][]string{{"c is connected but isn't responding"}, {}}, track(1, Cluster{Nodes: []Node{a, b, c}}))
-	require.Equal(t, [2][]string{{}, {"a is connected but isn't responding"}}, track(3, Cluster{Nodes: []Node{well("a@h"), b, c}}))
-	require.Equal(t, "Resolved after 3 minutes: a is connected but isn't responding", Resolved(j.Changes())[0].Text)
+	require.Equal(t, [2][]string{{"c is connected, but doesn't answer"}, {}}, track(1, Cluster{Nodes: []Node{a, b, c}}))
+	require.Equal(t, [2][]string{{}, {"a is connected, but doesn't answer"}}, track(3, Cluster{Nodes: []Node{well("a@h"), b, c}}))
+	require.Equal(t, "Resolved after 3 minutes: a is connected, but doesn't answer", Resolved(j.Changes())[0].Text)
 	require.Empty(t, Changes(Cluster{}, j.Changes()), "readers take a change without Gone for a start")
 
 	require.Len(t, track(4, Cluster{Sources: map[string]string{"dns": "x", "pods": "y"}})[0], 2, "each topology has its own")

@@ -18,8 +18,8 @@ func silent(v *view, n *Node) []Problem {
 	return []Problem{{
 		Kind:  KindSilent,
 		Level: Bad,
-		Text:  v.short[n.Name] + " is connected but isn't responding",
-		many:  "are connected but don't answer queries",
+		Text:  v.short[n.Name] + " is connected, but doesn't answer",
+		many:  "are connected, but don't answer",
 		Note:  "not responding",
 		Why:   why,
 		Fix:   "Check its host. If the node doesn't recover, restart it.",
