@@ -71,7 +71,8 @@ matrix() {
   require_erlang && integration/otp.sh dialyzer elixir23 elixir29 || return
   local status=0
   with_nodes ./integration/cluster -minutes 3 -form-watch 5s || status=1
-  with_nodes ./integration/{protocol,inspect,serve,run,docs,beam,demo,bench,page} || status=1
+  with_nodes ./integration/serve -images 1m || status=1
+  with_nodes ./integration/{protocol,inspect,run,docs,beam,demo,bench,page} || status=1
   return $status
 }
 

@@ -16,7 +16,7 @@ import (
 	"gonode/integration/needs"
 )
 
-var imageTime = flag.Duration("images", time.Minute, "how `long` TestSmallContainer sends images")
+var imageTime = flag.Duration("images", 20*time.Second, "how `long` TestSmallContainer sends images")
 
 // TestSmallContainer shows that a program with 128 MiB, the limit in deploy/kubernetes, answers or refuses all requests
 // of 200 processes with 1 MB each, and of six with 15 MB each, and goes on.
