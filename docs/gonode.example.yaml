@@ -4,7 +4,7 @@
 # On SIGHUP, a running node applies changes to the keys that are marked [live]. Other changes require a restart.
 
 name: gonode@127.0.0.1           # name of the node; a host with a dot or an IP address makes it a long name, as with erl -name
-hidden: false                    # run a hidden node, which other nodes don't list in nodes()
+hidden: false                    # run a hidden node, which other nodes don't list in nodes(); the default if a topology has form
 listen: 127.0.0.1:0              # address to listen on, or host:first-last for a free port in a range
 cookie_file: ~/.erlang.cookie    # file that contains the cookie
 
