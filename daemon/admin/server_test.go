@@ -54,7 +54,7 @@ func TestHealth(t *testing.T) {
 	require.NoError(t, shutdown(s))
 	_, err = client().Get(url + "/healthz")
 	require.Error(t, err)
-	require.ErrorContains(t, s.Start(), "before")
+	require.ErrorContains(t, s.Start(), "already called")
 }
 
 // TestMembers checks the details of connected and missing nodes.
