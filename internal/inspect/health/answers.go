@@ -63,6 +63,8 @@ type Node struct {
 	Usual   Baseline `json:"usual,omitzero"` // its usual rate of errors
 	Scan    *Scan    `json:"look,omitempty"` // nil before the first one
 
+	PiledUp map[string]int64 `json:"-"` // see RememberPileUps
+
 	Inside   *Inside    `json:"inside,omitempty"`   // nil until a user or memory growth triggers the query
 	Restarts []Restarts `json:"restarts,omitempty"` // oldest first
 }

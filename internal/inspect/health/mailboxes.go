@@ -37,6 +37,8 @@ var waitActivities = []activity{
 		fix: "Check that the database is up, look for slow queries, or enlarge the pool."},
 	{functions: []string{"Elixir.NimblePool:checkout", "poolboy:"}, does: "is waiting for a connection from a pool",
 		fix: "Find out what keeps the pool busy, such as a slow server, or enlarge the pool."},
+	{functions: []string{"prim_inet:connect", "gen_tcp:connect", "socket:connect", "ssl:connect"}, does: "is waiting for a server to accept its connection",
+		fix: "Check the server that it connects to, and the firewalls on the way."},
 	{functions: []string{"httpc:", "Elixir.Finch.", "Elixir.Mint.", "hackney", "gun:await"}, does: "is waiting for data from the network",
 		fix: "Check the server that it talks to."},
 	{functions: []string{"prim_inet:", "gen_tcp", "prim_socket:", "socket:", "ssl:", "tls_", "ssl_gen_statem:", "gen_udp:"},

@@ -131,6 +131,8 @@ func (n *Node) jams() (all []jam) {
 		isQueue := len(c.Calls) > 0
 		isSlow := j.wait == 0 || j.wait >= hangTime || isQueue && (j.wait >= queueTime || slices.ContainsFunc(crowds, mostStay))
 		pilesUp := a.Count < b.Count && b.Count < c.Count && c.Count-a.Count >= pileUp
+		// Once requests time out as fast as they arrive, a crowd stops growing, but the outage isn't over.
+		pilesUp = pilesUp || isSlow && n.PiledUp[key] > 0 && 2*c.Count >= n.PiledUp[key]
 		if j.retries = !isSlow && pilesUp && c.target() == "" && !c.mayBeIdle(); !isSlow && !j.retries {
 			continue
 		}
@@ -149,6 +151,17 @@ func (n *Node) jams() (all []jam) {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Place, b.Place), cmp.Compare(a.Name, b.Name))
 	})
 	return all
+}
+
+// RememberPileUps records the peak sizes of the jams that are bad, after a new sample. Copies of n don't change.
+func (n *Node) RememberPileUps() {
+	peaks := map[string]int64{}
+	for _, j := range n.jams() {
+		if j.level == Bad && j.target() == "" {
+			peaks[j.Place] = max(j.Count, n.PiledUp[j.Place])
+		}
+	}
+	n.PiledUp = peaks
 }
 
 // mostStay reports whether most of a crowd have stayed. A pool that drops all its callers at once lowers the average wait.

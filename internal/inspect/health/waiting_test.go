@@ -32,6 +32,7 @@ func TestCrowds(t *testing.T) {
 		{"an upstream has begun to hang", server, [3]int64{5, 20, 35}, 0, 2, Bad},
 		{"jobs take 5 seconds each", server, [3]int64{60, 60, 60}, 18, 18, ""},
 		{"requests pile up in a library", at("httpc:handle_answer/3", "shop:handle/1"), [3]int64{20, 100, 180}, 0, 12, Bad},
+		{"a server accepts no connections", at("prim_inet:connect0/4", "shop:handle/1"), [3]int64{20, 100, 180}, 0, 12, Bad},
 		{"requests retry a lock", lock, [3]int64{100, 180, 260}, 100, 12, Bad},
 		{"a lock is contended", lock, [3]int64{100, 110, 100}, 100, 12, ""},
 		{"long jobs", at("timer:sleep/1", "shop:handle/1"), [3]int64{100, 100, 100}, 0, 0, ""},
@@ -53,6 +54,25 @@ func TestCrowds(t *testing.T) {
 		}
 		require.Equal(t, tt.want, strings.Join(got, " "), tt.name)
 	}
+}
+
+// TestPileUpLasts keeps reporting a crowd that has stopped growing because its requests time out, until most have left.
+func TestPileUpLasts(t *testing.T) {
+	n := well("a@h")
+	sample := func(count int64) []string {
+		c := Crowd{Mailbox: Mailbox{Stack: []string{"ldap:search/2"}}, Place: "shop:login/1", Library: true, Count: count, Stayed: count * 19 / 20}
+		n.Samples = append(n.Samples, Sample{Crowds: []Crowd{c}})
+		n.RememberPileUps()
+		return verdicts(n)
+	}
+	require.Empty(t, sample(40))
+	require.Empty(t, sample(120))
+	require.Len(t, sample(200), 1)
+	for range 100 {
+		require.Len(t, sample(240), 1)
+	}
+	require.Empty(t, sample(40))
+	require.Empty(t, sample(40), "jobs that always take long")
 }
 
 // TestErrorRates reports a steady stream of errors, unless it is usual for the node.

@@ -48,6 +48,7 @@ func sampleJob() job {
 			err := s.evaluate(ctx, n.Name, health.Hold, program("sample"), variables, &found)
 			return func(n *member) {
 				n.Samples = keep(n.Samples, found.Sample)
+				n.RememberPileUps()
 				if !found.Complete {
 					reason := fmt.Sprintf("with more than %d processes, only those with a name are examined", maxScanned)
 					n.Record(health.Outcome{State: health.Partial, Reason: reason}, health.QueryProcesses)
