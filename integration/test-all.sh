@@ -100,7 +100,8 @@ arm64() { GO=$GO integration/platforms.sh arm64; }
 
 fuzz() { GONODE_TEST= make --no-print-directory fuzz GO="$GO"; }
 
-all=(race matrix kubernetes docker user release wine arm64 fuzz)
+# The parts that CI covers least come first, so that their failures show early.
+all=(wine arm64 user release matrix docker race fuzz kubernetes)
 [ $# -ge 1 ] || set -- "${all[@]}"
 for part; do
   [[ " erlang ${all[*]} " == *" $part "* ]] || { echo "test-all.sh: unknown part $part (want one of: erlang ${all[*]})" >&2; exit 2; }
