@@ -52,8 +52,10 @@ func TestSystem(t *testing.T) {
 
 	require.NoError(t, server.(*net.TCPConn).SetLinger(0))
 	require.NoError(t, server.Close())
-	_, err = client.Read(make([]byte, 1))
-	require.True(t, Is(err, syscall.ECONNRESET), "%v", err)
+	for err = nil; err == nil; { // under Wine, a read may return EOF instead
+		_, err = client.Write([]byte("x"))
+	}
+	require.True(t, Is(err, syscall.ECONNRESET, syscall.EPIPE), "%v", err)
 
 	r, w, err := os.Pipe()
 	require.NoError(t, err)
