@@ -179,7 +179,7 @@ servers() {
 # user builds gonode-user.
 user() {
   local key have root=$TMP/user
-  local packages="bash bsdutils coreutils busybox-static elixir erlang-nox erlang-dev findutils git grep make mawk procps sed"
+  local packages="bash bsdutils coreutils busybox-static elixir erlang-nox erlang-dev findutils git grep libc-bin make mawk procps sed"
   key=$(key <<< "$packages")
   have=$(key_of gonode-user) || have=
   if [ "$have" = "$key" ]; then echo "gonode-user: up to date"; return; fi

@@ -101,7 +101,7 @@ arm64() { GO=$GO integration/platforms.sh arm64; }
 fuzz() { GONODE_TEST= make --no-print-directory fuzz GO="$GO"; }
 
 # The parts that CI covers least come first, so that their failures show early.
-all=(wine arm64 user release matrix docker race fuzz kubernetes)
+all=(user wine arm64 release matrix docker race fuzz kubernetes)
 [ $# -ge 1 ] || set -- "${all[@]}"
 for part; do
   [[ " erlang ${all[*]} " == *" $part "* ]] || { echo "test-all.sh: unknown part $part (want one of: erlang ${all[*]})" >&2; exit 2; }

@@ -9,7 +9,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 GO=${GO:-go}
 
 # The container mounts the folders of this machine under the same names, so that Go can use its build cache. The user gets a copy of the cache,
-# made of hard links.
+# in which the large files are hard links. Go never changes those, but it rewrites the index files.
 source=$PWD
 goroot=$("$GO" env GOROOT)
 modules=$("$GO" env GOMODCACHE)
@@ -17,6 +17,8 @@ cache=$("$GO" env GOCACHE)
 work=$(mktemp -d "$cache.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 cp -al "$cache" "$work/cache"
+(cd "$work/cache" && find . -type f -name '*-a' -delete)
+(cd "$cache" && find . -type f -name '*-a' -exec cp --parents -t "$work/cache" {} +)
 git -c safe.directory='*' clone -q . "$work/source"
 
 mkdir "$work/source/hello"
@@ -30,7 +32,7 @@ user=$(id -u)
 if [ "$user" = 0 ]; then
   user=1000
   chown -R $user "$work"/{source,home,tmp}
-  find "$work/cache" -type d -exec chown $user {} +
+  find "$work/cache" \( -type d -o -name '*-a' \) -exec chown $user {} +
 fi
 
 # What people export in a profile.
