@@ -63,6 +63,9 @@ func (s *Survey) dispatch(ctx context.Context, n *member) {
 		if p.failures > 1 && interval != never {
 			interval, needed = retryPause, false
 		}
+		if interval > symptomInterval && time.Since(s.lastRead) > idleAfter { // shorter intervals follow up on a suspicion
+			interval += interval / 3
+		}
 		p.needed = needed
 		if interval == never || time.Since(p.began) < interval || s.once && !needed || ctx.Err() != nil {
 			continue

@@ -20,7 +20,7 @@ import (
 const (
 	firstInterval = 700 * time.Millisecond // between the first pulses
 	pulseInterval = 5 * time.Second        // between the others
-	idleInterval  = 15 * time.Second       // between pulses while nobody reads the results
+	idleInterval  = 20 * time.Second       // between pulses while nobody reads the results
 	idleAfter     = 30 * time.Second       // without a reader
 	maxSamples    = 13                     // results of each kind that are kept for a node
 	maxConcurrent = 64                     // nodes whose pulse is taken at the same time
@@ -193,7 +193,7 @@ func (s *Survey) idle() bool {
 	return time.Since(s.lastRead) > idleAfter
 }
 
-// Watched records that a client reads the results. Without such clients, pulses are less frequent.
+// Watched records that a client reads the results. Without such clients, queries are less frequent.
 func (s *Survey) Watched() {
 	if s.idle() {
 		defer s.Wake()
