@@ -102,7 +102,7 @@ func watchJob() job {
 			} else if n.LogsErrors() {
 				windows = 1
 			} else if s.cfg.Seed == "" {
-				windows *= 2 // the program ends as soon as our connection does
+				windows *= 6 // the program ends as soon as our connection does
 			}
 			if s.cfg.Seed == "" {
 				defer s.monitorShutdown(ctx, n.Name)()
