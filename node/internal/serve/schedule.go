@@ -63,6 +63,7 @@ type task struct {
 
 	backlog       *backlog // in which it waits
 	before, after *task    // in the backlog
+	missedTurn    bool     // its turn has come while its node didn't read, so it is older than the node's other tasks
 	ended         bool     // it holds up nothing more
 	leaving       bool     // it counts in pool.leaving
 	reply         int      // size of the reply that waits until the node reads, or 0
@@ -143,7 +144,7 @@ func (s *schedule) add(t *task) bool {
 	case !s.hasRoom(t):
 		return false
 	default:
-		s.queueUp(t)
+		s.enter(t).add(t)
 	}
 	if t.call == nil {
 		s.pending[t.from()]++
@@ -156,13 +157,13 @@ func (s *schedule) inOrder(t *task) bool {
 	return t.call == nil || s.workers == 1 || s.pending[t.from()] > 0
 }
 
-func (s *schedule) queueUp(t *task) {
-	if s.inOrder(t) {
-		s.inbox.add(t)
-		s.countInInbox(t, 1)
-	} else {
-		s.poolOf(t).ready.add(t)
+// enter returns the backlog to which the caller must add a task.
+func (s *schedule) enter(t *task) *backlog {
+	if !s.inOrder(t) {
+		return &s.poolOf(t).ready
 	}
+	s.countInInbox(t, 1)
+	return &s.inbox
 }
 
 // countInInbox records that a task enters or leaves the inbox.
@@ -226,6 +227,7 @@ func (s *schedule) take(b *backlog) *task {
 		if lane == nil {
 			return t
 		}
+		t.missedTurn = true
 		if !s.setAside(lane, t) {
 			s.refused = append(s.refused, t)
 			s.messageDone(t)
@@ -309,7 +311,8 @@ func (s *schedule) replyWaits(t *task, size int) {
 	}
 }
 
-// replySent undoes replyWaits. After the last reply, everything that the node has sent meanwhile takes its turn.
+// replySent undoes replyWaits. After the last reply, the tasks that have missed their turn come first, and everything
+// that the node has sent meanwhile comes last. So they keep their order with the node's tasks that never were in the lane.
 func (s *schedule) replySent(t *task) {
 	l := s.lanes[t.conn()]
 	if t.ended {
@@ -321,8 +324,17 @@ func (s *schedule) replySent(t *task) {
 	}
 	delete(s.lanes, t.conn())
 	s.laneBytes -= l.size
+	for t := l.last; t != nil; {
+		before := t.before
+		if t.missedTurn {
+			t.missedTurn = false
+			l.remove(t)
+			s.enter(t).addFirst(t)
+		}
+		t = before
+	}
 	for t := l.take(); t != nil; t = l.take() {
-		s.queueUp(t)
+		s.enter(t).add(t)
 	}
 }
 
@@ -418,6 +430,18 @@ func (b *backlog) add(t *task) {
 		b.first = t
 	}
 	b.last = t
+	b.count(t, 1)
+}
+
+func (b *backlog) addFirst(t *task) {
+	t.backlog = b
+	t.after = b.first
+	if b.first != nil {
+		b.first.before = t
+	} else {
+		b.last = t
+	}
+	b.first = t
 	b.count(t, 1)
 }
 

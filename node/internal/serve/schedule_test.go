@@ -2,12 +2,14 @@ package serve
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"ergo.services/ergo/gen"
+	"github.com/stretchr/testify/require"
 
 	"gonode/internal/testkit/scripttest"
 	"gonode/node/internal/peers"
@@ -26,6 +28,55 @@ func TestSchedule(t *testing.T) {
 		s := &scheduleScript{tasks: make(map[string]*task), conns: make(map[string]*peers.Conn)}
 		return s.run
 	})
+}
+
+// TestScheduleKeepsOrder shows that nothing begins before the earlier messages of its sender have ended, whenever
+// replies wait. With one worker, that also holds for earlier calls.
+func TestScheduleKeepsOrder(t *testing.T) {
+	for seed := range uint64(500) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		workers := 1 + 2*random.IntN(2)
+		s := newSchedule(workers, 1000, 1<<20)
+		conns := []*peers.Conn{{}, {}}
+		unfinished := make(map[gen.PID][]*task) // by sender, in the order of arrival
+		var running, replying []*task
+		pick := func(tasks *[]*task) *task {
+			i := random.IntN(len(*tasks))
+			picked := (*tasks)[i]
+			*tasks = slices.Delete(*tasks, i, i+1)
+			return picked
+		}
+		for step := 0; step < 200 || len(running)+len(replying) > 0; step++ {
+			switch event := random.IntN(8); {
+			case event < 4 && step < 200:
+				from, conn := gen.PID{ID: uint64(event)}, conns[event%2]
+				added := &task{message: &process.Message{From: from, Conn: conn}}
+				if random.IntN(2) == 0 {
+					added = &task{call: &process.Inbound{From: from, Conn: conn}}
+				}
+				require.True(t, s.add(added))
+				unfinished[from] = append(unfinished[from], added)
+			case event < 7 && len(running) > 0:
+				done := pick(&running)
+				unfinished[done.from()] = slices.DeleteFunc(unfinished[done.from()], func(other *task) bool { return other == done })
+				if done.call != nil && event == 6 {
+					s.replyWaits(done, 1)
+					replying = append(replying, done)
+				}
+				s.end(done)
+			case len(replying) > 0:
+				s.replySent(pick(&replying))
+			}
+			for begun := s.next(); begun != nil; begun = s.next() {
+				all := unfinished[begun.from()]
+				for _, earlier := range all[:slices.Index(all, begun)] {
+					require.True(t, workers > 1 && earlier.call != nil, "seed %d, step %d: a task was overtaken", seed, step)
+				}
+				running = append(running, begun)
+			}
+		}
+		require.True(t, s.idle(), "seed %d", seed)
+	}
 }
 
 type scheduleScript struct {
