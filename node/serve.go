@@ -27,7 +27,8 @@ import (
 //
 // Calls run concurrently; see [Workers] and [Queue]. A call does not start until earlier casts and messages from the
 // same sender have been handled. With Workers(1), calls and messages are handled one at a time in order of arrival,
-// as in a GenServer, so handle can keep state without locking.
+// as in a GenServer, so handle can keep state without locking. While a node is not reading its replies, requests from
+// other nodes may overtake those from that node.
 //
 // The context is canceled when the caller times out, exits or disconnects. [Caller] returns the caller's pid. If
 // handle panics or calls runtime.Goexit, as t.FailNow does, the reason and stack trace are logged, and the caller
@@ -103,8 +104,8 @@ type Method struct {
 // parameter points to a struct, the struct holds options: callers pass a keyword list or a map, and a misspelled key
 // is an error. You can therefore add options and trailing pointer parameters without breaking existing callers.
 //
-// Functions can also be invoked with a cast, in which case results are discarded and errors are logged. [OnMessage]
-// receives only the remaining messages.
+// Functions that do not return a stream can also be invoked with a cast, in which case results are discarded and errors
+// are logged. [OnMessage] receives only the remaining messages.
 //
 // In all other respects, the service behaves as described for [Serve]. [Middleware] and [Stats] identify each
 // function by a name such as "stock:reserve". Calls to unknown functions are counted under "stock".
