@@ -75,7 +75,7 @@ func escape(text string, isSpecial func(rune) bool) string {
 		switch {
 		case r == '\\', r == '"' && isSpecial(r), strings.HasPrefix(text[i:], "#{"):
 			b.WriteString(`\` + string(r))
-		case isSpecial(r):
+		case isSpecial(r), mayJoinNext(r):
 			fmt.Fprintf(&b, `\u{%X}`, r)
 		default:
 			b.WriteRune(r)
@@ -95,3 +95,8 @@ func number(n int64) string {
 	}
 	return text
 }
+
+// mayJoinNext reports whether a letter may form one grapheme with the character after it. Elixir reads strings by
+// graphemes, so it would overlook a backslash or a closing quote there. Unicode has such letters in Malayalam and in its
+// block of historic Brahmic scripts.
+func mayJoinNext(r rune) bool { return r == 0x0D4E || 0x11000 <= r && r <= 0x11FFF }

@@ -30,8 +30,8 @@ var (
 	// words are reserved in Elixir. Variables and types cannot have these names, and function names must be quoted.
 	words = strings.Fields("true false nil when and or not in fn do end catch rescue after else")
 
-	// syntax lists the functions that have a special meaning in typespecs, even if their names are quoted.
-	syntax = strings.Fields("when/2 unquote/1 unquote_splicing/1")
+	// syntax lists the functions that have a special meaning in definitions or typespecs, even if their names are quoted.
+	syntax = strings.Fields("is_record/2 when/2 unquote/1 unquote_splicing/1")
 )
 
 // header turns Credo off, because names, arities and documentation come from Go and cannot be changed in the file.

@@ -133,6 +133,14 @@ func TestInvalidModule(t *testing.T) {
 	require.Contains(t, source, "  \\\"\"\"\n  x; System.halt()\n  \\#{x; System.halt()}\n  \"\"\"\n")
 	require.Contains(t, source, `%{"\" => x; System.halt()": String.t()}`)
 	require.Contains(t, source, "{:ok, term()}")
+
+	// Elixir evaluates unquote in typespecs, and reads a backslash after U+0D4E as a part of that letter.
+	s.Functions[0].Result = &etf.TypeSpec{Type: "unquote", Args: []etf.TypeSpec{{Type: "exit", Args: []etf.TypeSpec{integer}}}}
+	s.Functions[0].Deprecated = "\u0d4e#{" + bad + "}"
+	source, err = Module(s, valid)
+	require.NoError(t, err)
+	require.Contains(t, source, "{:ok, term()}")
+	require.Contains(t, source, `@deprecated "\u{D4E}\#{x; System.halt()}"`)
 }
 
 func TestUnderscore(t *testing.T) {

@@ -155,7 +155,7 @@ func (t *types) members(s etf.TypeSpec, context string, isDefinition bool) []con
 	return members
 }
 
-var typeName = regexp.MustCompile(`^([a-z_]{1,20}|[A-Z][A-Za-z]{0,20}\.(t|chardata))$`)
+var remoteType = regexp.MustCompile(`^[A-Z][A-Za-z]{0,20}\.(t|chardata)$`)
 
 // single returns a type that is no union.
 func (t *types) single(s etf.TypeSpec, context string) container {
@@ -185,7 +185,7 @@ func (t *types) single(s etf.TypeSpec, context string) container {
 			pairs = append(pairs, item{"optional(any()) =>", "any()"})
 		}
 		return container{"%{", append(pairs, required...), "}"}
-	case s.Type == "named" || !typeName.MatchString(s.Type): // from a newer version
+	case !slices.Contains(builtin, s.Type) && !remoteType.MatchString(s.Type): // from a newer version, or code such as unquote
 		return container{open: "term()"}
 	}
 	return container{s.Type + "(", items(args), ")"}
