@@ -101,6 +101,7 @@ func (n *Node) SuspectsWaiting() bool {
 type jam struct {
 	Crowd
 	wait    time.Duration // of each process; 0 if none has left
+	before  int64         // its size in the first of the samples
 	retries bool          // its processes run now and then, but come back to the same place
 	level   string        // empty if it isn't a problem by itself
 }
@@ -123,7 +124,7 @@ func (n *Node) jams() (all []jam) {
 			continue
 		}
 		a, b, c := crowds[0], crowds[1], crowds[2]
-		j := jam{Crowd: c}
+		j := jam{Crowd: c, before: a.Count}
 		total := a.Count + b.Count + c.Count
 		if left := total - a.Stayed - b.Stayed - c.Stayed; left > 0 {
 			j.wait = Hold * time.Duration(total) / time.Duration(left) // Little's law
@@ -132,7 +133,7 @@ func (n *Node) jams() (all []jam) {
 		isSlow := j.wait == 0 || j.wait >= hangTime || isQueue && (j.wait >= queueTime || slices.ContainsFunc(crowds, mostStay))
 		pilesUp := a.Count < b.Count && b.Count < c.Count && c.Count-a.Count >= pileUp
 		// Once requests time out as fast as they arrive, a crowd stops growing, but the outage isn't over.
-		pilesUp = pilesUp || isSlow && n.PiledUp[key] > 0 && 2*c.Count >= n.PiledUp[key]
+		pilesUp = pilesUp || isSlow && n.PiledUp[key] > 0 && c.Count >= n.PiledUp[key]
 		if j.retries = !isSlow && pilesUp && c.target() == "" && !c.mayBeIdle(); !isSlow && !j.retries {
 			continue
 		}
@@ -153,15 +154,16 @@ func (n *Node) jams() (all []jam) {
 	return all
 }
 
-// RememberPileUps records the peak sizes of the jams that are bad, after a new sample. Copies of n don't change.
+// RememberPileUps records, after a new sample, the size below which each jam that is bad will be over: halfway between its
+// sizes before the pile-up and when that was detected. Copies of n don't change.
 func (n *Node) RememberPileUps() {
-	peaks := map[string]int64{}
+	limits := map[string]int64{}
 	for _, j := range n.jams() {
 		if j.level == Bad && j.target() == "" {
-			peaks[j.Place] = max(j.Count, n.PiledUp[j.Place])
+			limits[j.Place] = cmp.Or(n.PiledUp[j.Place], (j.before+j.Count)/2)
 		}
 	}
-	n.PiledUp = peaks
+	n.PiledUp = limits
 }
 
 // mostStay reports whether most of a crowd have stayed. A pool that drops all its callers at once lowers the average wait.

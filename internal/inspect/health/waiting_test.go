@@ -73,6 +73,12 @@ func TestPileUpLasts(t *testing.T) {
 	}
 	require.Empty(t, sample(40))
 	require.Empty(t, sample(40), "jobs that always take long")
+
+	n = well("a@h")
+	sample(100)
+	sample(110)
+	require.Len(t, sample(125), 1)
+	require.Empty(t, sample(100), "it is back at its usual size")
 }
 
 // TestErrorRates reports a steady stream of errors, unless it is usual for the node.
