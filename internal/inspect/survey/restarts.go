@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	countTime = 10 * time.Second         // for which a node counts restarts in one run
-	calmTime  = scanInterval + countTime // without a restart, after which it stops counting
+	countTime = 10 * time.Second             // for which a node counts restarts in one run
+	calmTime  = scanInterval*4/3 + countTime // without a restart, after which it stops counting
 
 	maxCounted = 500 // exits in one run, so that counting costs little however fast processes crash
 )

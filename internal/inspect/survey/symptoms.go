@@ -99,7 +99,7 @@ func watchJob() job {
 			window, windows := symptomInterval, quietWindows
 			if isNeeded(&n) {
 				window, windows = health.Hold, 1
-			} else if n.LogsErrors() {
+			} else if n.LogsErrors() || n.Scan == nil || n.rescan || n.jobs[watchIndex].failures > 0 { // things are changing
 				windows = 1
 			} else if s.cfg.Seed == "" {
 				windows *= 6 // the program ends as soon as our connection does
@@ -112,6 +112,7 @@ func watchJob() job {
 				Outcome health.Ending
 				Skipped string
 			}
+			begin := time.Now()
 			err := s.evaluate(ctx, n.Name, window*time.Duration(windows), program("watch"), map[string]any{
 				"Trace": !s.cfg.NoTrace, "Window": window.Milliseconds(), "Windows": windows, "Most": health.MaxErrors, "Masters": n.masters,
 				"Rest": program("tools", "reasons", "errors"),
@@ -124,8 +125,14 @@ func watchJob() job {
 					n.masters, n.rescan = nil, true
 				default:
 					n.Ending, found.At = "", time.Now()
-					n.Errors = keep(n.Errors, found.Errors)
-					n.LearnErrorRate()
+					add := func(e health.Errors) {
+						n.Errors = keep(n.Errors, e)
+						n.LearnErrorRate()
+					}
+					for i := range min(windows, int(found.At.Sub(begin)/window)) - 1 { // the quiet windows before the last one
+						add(health.Errors{At: begin.Add(window * time.Duration(i+1)), Milliseconds: window.Milliseconds()})
+					}
+					add(found.Errors)
 				}
 				if found.Skipped != "" {
 					n.Record(health.Outcome{State: health.Skipped, Reason: found.Skipped}, health.QueryErrors)
