@@ -63,8 +63,9 @@ lint: ## Run gofmt, vet and staticcheck, check go.mod and the rules in internal/
 	CGO_ENABLED=0 GOOS=darwin GOARCH=arm64 $(GO) build $(WITHOUT_KUBERNETES)
 	CGO_ENABLED=0 GOOS=windows GOARCH=amd64 $(GO) vet $(ALL)
 
-FUZZTIME ?= 10s
-fuzz: ## Run every fuzz test for FUZZTIME (10s)
+# The default is a number of inputs, because Go 1.26 sometimes reports the end of a duration as a failure (go.dev/issue/75804).
+FUZZTIME ?= 30000x
+fuzz: ## Run every fuzz test for FUZZTIME, which is a number of inputs (30000x) or a duration (1m)
 	@for pkg in $$($(GO) list ./... ./integration/serve); do \
 		for f in $$($(GO) test -list '^Fuzz' $$pkg | grep '^Fuzz'); do \
 			echo "$$pkg $$f"; $(GO) test -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) $$pkg || exit 1; \
