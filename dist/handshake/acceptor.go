@@ -121,13 +121,17 @@ func (s *session) refuse(status string, kind, err error, hint string) {
 
 // checkPeer rejects peers that this node can't connect to, without calling Admit. The status is the same as OTP's.
 func (a *Acceptor) checkPeer(s *session, peer dist.Hello) {
-	_, _, err := dist.ParseName(string(peer.Name))
+	name := string(peer.Name)
+	if peer.Flags.Has(dist.FlagNameMe) {
+		name = "x@" + name // the host becomes part of the name that we assign
+	}
+	_, _, err := dist.ParseName(name)
 	switch missing := checkFlags(peer); {
 	case peer.Old && !peer.Flags.Has(dist.FlagHandshake23):
 		s.refuse(statusNotAllowed, ErrOldVersion, nil, "upgrade it to OTP 23 or later")
 	case missing != nil: // an old packet contains all mandatory flags
 		s.refuse(statusNotAllowed, ErrFlags, missing, flagsHint)
-	case err != nil && !peer.Flags.Has(dist.FlagNameMe):
+	case err != nil:
 		s.refuse(statusNok, ErrMalformed, err, "")
 	case peer.Name == a.Self.Name:
 		s.refuse(statusNok, ErrNotAllowed, errors.New("it has the same name as this node"),

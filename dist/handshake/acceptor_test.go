@@ -60,6 +60,7 @@ func TestAcceptor(t *testing.T) {
 		"long name":             {peer: packets(send(gen.Atom(strings.Repeat("a", 254)+"@h"), dist.Visible)), kind: ErrMalformed},
 		"name for a terminal":   {peer: packets(send("\x1b[2J@h", dist.Visible)), said: "nok", kind: ErrMalformed, text: []string{`\x1b[2J@h`}},
 		"full name and NAME_ME": {peer: packets(send("a@h", dist.Visible|dist.FlagNameMe)), kind: ErrMalformed, text: []string{"only the host"}},
+		"bad host and NAME_ME":  {peer: packets(send("h\x1b[2J", dist.Visible|dist.FlagNameMe)), said: "nok", kind: ErrMalformed, text: []string{"control characters"}},
 		"no host and NAME_ME":   {peer: packets(send("", dist.Visible|dist.FlagNameMe)), kind: ErrMalformed},
 		"old":                   {peer: packets(oldSendName(dist.Visible, "a@h"), complement, goodReply()), said: "ok"},
 		"too old":               {peer: packets(oldSendName(dist.Visible&^dist.FlagHandshake23, "a@h")), said: "not_allowed", kind: ErrOldVersion},
