@@ -41,6 +41,7 @@ func TestClientTransport(t *testing.T) {
 			"brief":      node.Method{Func: hang, Timeout: 50 * time.Millisecond},
 			"report":     node.Method{Func: func() int { return 1 }, Timeout: time.Hour},
 			"again":      node.Method{Func: func() int { return 1 }, Timeout: time.Hour, Repeatable: true},
+			"no_rows":    node.Method{Func: func(ctx context.Context) iter.Seq[int] { hang(ctx); return slices.Values([]int{}) }, Timeout: time.Hour},
 			"rows":       node.Method{Func: slowly, Timeout: time.Hour},
 		}))
 		require.NoError(t, node.ServeMethods(n, "prices", node.Methods{"export(shop)": slices.Values[[]int]}))

@@ -98,7 +98,7 @@ defmodule TransportTest do
   test "timeouts apply to opening a stream" do
     configure(timeout: 1)
     assert Enum.to_list(Jobs.rows()) == [1, 2]
-    stream = Jobs.with_timeout(1, &Jobs.rows/0)
+    stream = Jobs.with_timeout(1, &Jobs.no_rows/0)
     assert {:timeout, _} = catch_exit(Enum.to_list(stream))
   end
 
