@@ -176,4 +176,10 @@ func TestAcceptorNames(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, dist.Hidden|dist.FlagNameMe, h.Flags)
 	}
+
+	a.Admit = nil
+	longest := gen.Atom(strings.Repeat("h.", 126) + "h")
+	res, err := a.Handshake(ctx, newTape(packets(appendSendName(nil, dist.Hello{Name: longest, Flags: dist.Visible | dist.FlagNameMe}), goodReply())))
+	require.NoError(t, err)
+	require.Len(t, res.Peer.Name, dist.MaxName, "the name is shortened to fit")
 }

@@ -192,7 +192,8 @@ func sameDigest(a, b [md5.Size]byte) bool { return subtle.ConstantTimeCompare(a[
 // randomName generates a name and a creation for a node that asks for one. Creations below 4 are reserved for old
 // nodes.
 func randomName(host gen.Atom) (gen.Atom, uint32) {
-	return gen.Atom(rand.Text()[:13]) + "@" + host, max(newChallenge(), 4)
+	length := min(13, dist.MaxName-len("@"+host))
+	return gen.Atom(rand.Text()[:length]) + "@" + host, max(newChallenge(), 4)
 }
 
 // newChallenge returns a random number.
