@@ -238,13 +238,13 @@ hold = fn -> send(parent, :ok); Process.sleep(:infinity) end
 read = fn size, background, count -> Frames.render(size, background) |> Stream.drop(count) |> Enum.each(fn _ -> hold.() end) end
 megabyte = :binary.copy("x", 1_000_000)
 
-for {name, callers, f} <- [
-  {"small items", 6000, fn -> read.(8, "x", 0) end},
-  {"rows of 1 KB", 1000, fn -> read.(1000, "x", 200) end},
-  {"items of 1 MB", 200, fn -> read.(1_000_000, "x", 5) end},
-  {"arguments of 1 MB", 200, fn -> read.(8, megabyte, 0) end},
-  {"uploads", 1000, fn -> throw(Frames.store(Stream.map([megabyte, nil], &(&1 || hold.())))) end}
-] do
+for {name, callers, rounds, f} <- [
+  {"small items", 6000, 1, fn -> read.(8, "x", 0) end},
+  {"rows of 1 KB", 1000, 1, fn -> read.(1000, "x", 200) end},
+  {"items of 1 MB", 200, 5, fn -> read.(1_000_000, "x", 5) end}, # how many start together depends on the timing
+  {"arguments of 1 MB", 200, 1, fn -> read.(8, megabyte, 0) end},
+  {"uploads", 1000, 1, fn -> throw(Frames.store(Stream.map([megabyte, nil], &(&1 || hold.())))) end}
+], round <- 1..rounds do
   Stream.repeatedly(fn -> Frames.store("") end) |> Enum.find(&(&1 == {:ok, 0})) # the earlier streams are being released
   pids = for _ <- 1..callers, do: spawn_link(fn ->
     try do f.() catch
@@ -255,7 +255,7 @@ for {name, callers, f} <- [
     end
   end)
   %%{ok: _} = results = Enum.frequencies(for _ <- pids, do: (receive do result -> result end))
-  IO.puts("#{name}: #{inspect(results)}")
+  if round == rounds, do: IO.puts("#{name}: #{inspect(results)}")
   for pid <- pids, do: Process.unlink(pid) && Process.exit(pid, :kill)
 end`, writeClient(t, c, "frames@images@127.0.0.1", "Frames")))
 	for range 5 {

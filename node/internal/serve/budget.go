@@ -1,8 +1,10 @@
 package serve
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // A stream is charged for its goroutine and its process, for its request, and for three buffers: an item exists in the
@@ -18,7 +20,8 @@ const (
 //
 // As the streams take more of the program's memory, their windows stop growing at one sixth, and new streams are
 // refused at one third. Nobody knows the size of the items when a stream is admitted, so at one half, a stream fails
-// if it has an item that is larger than its buffers.
+// if it has an item that is larger than its buffers. For the same reason, the iterators of streams that were admitted
+// together start one at a time once a third is used; see awaitTurn.
 type streamBudget struct {
 	maxOpen   int
 	maxUnread int64 // bytes
@@ -27,10 +30,34 @@ type streamBudget struct {
 	unread atomic.Int64 // bytes of items that wait for a reader
 	memory atomic.Int64 // bytes that are charged to the streams
 
+	turn chan struct{} // has an element while an iterator has its turn
+
 	mu       sync.Mutex
 	held     int           // leases
 	closing  int           // leases of closed streams, which are released when their functions return
 	released chan struct{} // closed when the next lease is released; nil if nobody waits for that
+}
+
+// turnTime limits the turn of an iterator, which may have to wait for its first item.
+const turnTime = 10 * time.Millisecond
+
+// awaitTurn waits until an iterator may start. The caller calls end when the first item has been charged, or the
+// iterator has returned, and may call it repeatedly.
+//
+// An item takes memory before it can be charged. If hundreds of iterators produced their first item at the same time,
+// they could exhaust the memory before any of them is stopped.
+func (b *streamBudget) awaitTurn(ctx context.Context) (end func()) {
+	if b.memory.Load() < b.maxMemory/3 {
+		return func() {}
+	}
+	select {
+	case b.turn <- struct{}{}:
+	case <-ctx.Done(): // the iterator still runs, because it may have to release something
+		return func() {}
+	}
+	end = sync.OnceFunc(func() { <-b.turn })
+	time.AfterFunc(turnTime, end)
+	return end
 }
 
 // lease is one stream's share of a streamBudget. It is not safe for concurrent use.

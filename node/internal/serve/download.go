@@ -18,12 +18,13 @@ import (
 // iterator runs, so a middleware wraps the whole stream.
 type downloadCall struct {
 	ReflectCall
-	stream *stream
-	core   *downloadCore
+	stream  *stream
+	core    *downloadCore
+	endTurn func() // see streamBudget.awaitTurn
 }
 
 func newDownloadCall(call ReflectCall, s *stream) *downloadCall {
-	return &downloadCall{call, s, s.core.flow.(*downloadCore)}
+	return &downloadCall{ReflectCall: call, stream: s, core: s.core.flow.(*downloadCore)}
 }
 
 // Call implements Invocation.
@@ -45,6 +46,8 @@ func (f *downloadCall) Call(ctx context.Context) (any, error) {
 		return nil, err
 	}
 	defer s.wakeOn(ctx)()
+	f.endTurn = f.core.lease.budget.awaitTurn(ctx)
+	defer f.endTurn()
 	err = f.iterate(ctx, reflect.ValueOf(source))
 	canceled := context.Cause(ctx)
 	s.mu.Lock()
@@ -94,6 +97,7 @@ func (f *downloadCall) add(ctx context.Context, item any) (more bool, err error)
 	s.mu.Lock()
 	defer s.unlock()
 	f.core.giveBack(b, size)
+	f.endTurn()
 	for err == nil && f.core.full() && ctx.Err() == nil {
 		s.changed.Wait()
 	}

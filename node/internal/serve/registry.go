@@ -60,7 +60,9 @@ type Registry struct {
 func New(ctx context.Context, cfg Config) *Registry {
 	return &Registry{
 		cfg: cfg, ctx: ctx, all: make(map[*serviceProcess]struct{}), waits: make(waitGraph),
-		streams: streamBudget{maxOpen: cfg.MaxStreams, maxUnread: int64(cfg.MaxBytes), maxMemory: int64(cfg.MaxMemory)},
+		streams: streamBudget{
+			maxOpen: cfg.MaxStreams, maxUnread: int64(cfg.MaxBytes), maxMemory: int64(cfg.MaxMemory), turn: make(chan struct{}, 1),
+		},
 	}
 }
 
