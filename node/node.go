@@ -97,7 +97,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	if n.tls, err = tlsdist.New(cfg.TLS, cfg.Name, n.log); err != nil {
 		return nil, err
 	}
-	n.reserve = make([]byte, memory.Part(8, heapReserve))
+	n.reserve = memory.Ballast(memory.Part(8, heapReserve))
 	n.memory.Limit = n.cfg.maxMemory()
 	n.mesh = newMesh(n)
 	n.ctx, n.cancel = context.WithCancel(context.Background())

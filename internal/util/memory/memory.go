@@ -1,4 +1,4 @@
-// Package memory finds out how much memory the program may use.
+// Package memory finds out how much memory the program may use, and tunes the garbage collector.
 package memory
 
 import (

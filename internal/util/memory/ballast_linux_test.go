@@ -1,0 +1,26 @@
+package memory
+
+import (
+	"bytes"
+	"os"
+	"runtime"
+	"syscall"
+	"testing"
+	"unsafe"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestBallastIsNotResident(t *testing.T) {
+	const size = 16 << 20
+	runtime.KeepAlive(bytes.Repeat([]byte{1}, 2*size)) // so that the ballast gets pages that were used before
+	runtime.GC()
+
+	ballast := Ballast(size)
+	require.Len(t, ballast, size)
+	b := wholePages(ballast)
+	resident := make([]byte, len(b)/os.Getpagesize())
+	_, _, errno := syscall.Syscall(syscall.SYS_MINCORE, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), uintptr(unsafe.Pointer(&resident[0])))
+	require.Zero(t, errno)
+	require.Less(t, bytes.Count(resident, []byte{1}), len(resident)/2, "resident pages") // huge pages may cover both ends
+}
