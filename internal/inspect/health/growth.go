@@ -154,7 +154,10 @@ func (n *Node) fullIn(rate float64) time.Duration {
 // growthOf returns a value's steady growth per second, or 0 if that is below minRate, and how long it has grown.
 // It compares the minimum of each third of the pulses, so that uncollected garbage doesn't count as growth.
 func (n *Node) growthOf(size func(Pulse) int64, minRate float64) (rate float64, took time.Duration) {
-	pulses := slices.DeleteFunc(slices.Clone(n.Pulses), func(p Pulse) bool { return p.Silent })
+	pulses, isSilent := n.Pulses, func(p Pulse) bool { return p.Silent }
+	if slices.ContainsFunc(pulses, isSilent) { // copying them for every value would be most of an idle node's garbage
+		pulses = slices.DeleteFunc(slices.Clone(pulses), isSilent)
+	}
 	if len(pulses) < 3 {
 		return 0, 0
 	}
