@@ -111,7 +111,6 @@ func (f *watchFlags) watchNodes(ctx context.Context, a *cli.App, targets []strin
 	}
 	cfg.Yield = true // another watch may have the same name, and would report that the nodes are down
 	cfg.MeshInterval = time.Second
-	cfg.Topologies = strategy.Sources(&epmd.Strategy{Nodes: targets, Logger: cfg.Logger})
 	for {
 		if f.Name == "" {
 			cfg.Name = remote.SpareName(targets[0])
@@ -130,6 +129,14 @@ func (f *watchFlags) watchAs(ctx context.Context, a *cli.App, cfg node.Config, t
 		return service.UnlessDone(ctx, err)
 	}
 	ctx, refuse := context.WithCancelCause(ctx)
+	defer refuse(nil)
+
+	// Connect only after subscribing. Otherwise, a node could come and go unnoticed.
+	sub := n.Events().Subscribe(ctx)
+	sources := strategy.Sources(&epmd.Strategy{Nodes: targets, Logger: cfg.Logger})
+	if err := n.Discovery().Reconfigure(sources, cfg.Prune, cfg.MinMembers); err != nil {
+		return errors.Join(err, service.Leave(n, service.ShutdownTime))
+	}
 	var attempts sync.WaitGroup // end with ctx
 	attempts.Go(func() {
 		if c.ask(ctx, remote.Target{From: n, Name: targets[0]}) {
@@ -156,7 +163,7 @@ func (f *watchFlags) watchAs(ctx context.Context, a *cli.App, cfg node.Config, t
 			}
 		})
 	}
-	err = eventlog.Follow(ctx, n, service.ShutdownTime, f.out.Printer(a), func(ev eventjson.Event) bool {
+	err = eventlog.Follow(ctx, n, sub, service.ShutdownTime, f.out.Printer(a), func(ev eventjson.Event) bool {
 		over := c.count(ev)
 		if over {
 			refuse(nil) // before the node ends, which the attempts would report

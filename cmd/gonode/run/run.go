@@ -34,7 +34,7 @@ func Run(a *cli.App) *cobra.Command {
 		if !cli.IsTerminal(a.Stdout) { // a terminal only fails when it is closed
 			p.W = cli.RetryWriter{Writer: a.Stdout}
 		}
-		return eventlog.Follow(ctx, n, service.DrainTime, p, nil)
+		return eventlog.Follow(ctx, n, n.Events().Subscribe(ctx), service.DrainTime, p, nil)
 	}
 	showsNodes := func() bool { return cli.IsTerminal(a.Stdout) && cli.IsTerminal(a.Stderr) && out.Printer(a).Text() }
 	cmd := service.Command(a, service.Program{Follow: follow, ShowsNodes: showsNodes})

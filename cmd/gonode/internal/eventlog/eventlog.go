@@ -81,10 +81,11 @@ func (p *Printer) printAll(sub *events.Subscription, enough func(eventjson.Event
 	return nil
 }
 
-// Follow prints the events of n until ctx is done, the output fails, or enough returns true. Then it shuts n down,
-// which may take up to limit. enough may be nil.
-func Follow(ctx context.Context, n *node.Node, limit time.Duration, p output.Printer, enough func(eventjson.Event) bool) error {
-	sub := n.Events().Subscribe(ctx)
+// Follow prints the events of sub, a subscription to the events of n, until ctx is done, the output fails, or enough
+// returns true. Then it shuts n down, which may take up to limit. enough may be nil.
+func Follow(
+	ctx context.Context, n *node.Node, sub *events.Subscription, limit time.Duration, p output.Printer, enough func(eventjson.Event) bool,
+) error {
 	printed := make(chan error, 1)
 	printing, stop := context.WithCancel(ctx)
 	go func() { // ends with ctx, or with the process if the reader of the output hangs
