@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -45,16 +44,13 @@ const turnTime = 10 * time.Millisecond
 // iterator has returned, and may call it repeatedly.
 //
 // An item takes memory before it can be charged. If hundreds of iterators produced their first item at the same time,
-// they could exhaust the memory before any of them is stopped.
-func (b *streamBudget) awaitTurn(ctx context.Context) (end func()) {
+// they could exhaust the memory before any of them is stopped. A canceled stream waits, too, because its iterator still
+// runs.
+func (b *streamBudget) awaitTurn() (end func()) {
 	if b.memory.Load() < b.maxMemory/3 {
 		return func() {}
 	}
-	select {
-	case b.turn <- struct{}{}:
-	case <-ctx.Done(): // the iterator still runs, because it may have to release something
-		return func() {}
-	}
+	b.turn <- struct{}{}
 	end = sync.OnceFunc(func() { <-b.turn })
 	time.AfterFunc(turnTime, end)
 	return end

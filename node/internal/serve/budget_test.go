@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,27 +11,25 @@ import (
 func TestAwaitTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &New(t.Context(), Config{MaxMemory: 3000}).streams
-		wait := func(ctx context.Context) (end func(), waited time.Duration) {
+		wait := func() (end func(), waited time.Duration) {
 			start := time.Now()
-			end = b.awaitTurn(ctx)
+			end = b.awaitTurn()
 			return end, time.Since(start)
 		}
-		wait(t.Context())
-		_, waited := wait(t.Context())
+		wait()
+		_, waited := wait()
 		require.Zero(t, waited, "while memory is plentiful, iterators start together")
 
 		b.memory.Store(1000)
-		end, _ := wait(t.Context())
+		end, _ := wait()
 		end()
-		endLate, waited := wait(t.Context())
+		endLate, waited := wait()
 		require.Zero(t, waited, "the earlier iterator has its first item")
-		_, waited = wait(t.Context())
+		_, waited = wait()
 		require.Equal(t, turnTime, waited, "the earlier iterator is idle")
 
 		endLate()
-		ctx, cancel := context.WithTimeout(t.Context(), turnTime/2)
-		defer cancel()
-		_, waited = wait(ctx)
-		require.Equal(t, turnTime/2, waited, "an iterator can't end the turn of another, and a canceled one stops waiting")
+		_, waited = wait()
+		require.Equal(t, turnTime, waited, "an iterator can't end the turn of another")
 	})
 }

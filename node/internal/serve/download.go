@@ -46,7 +46,7 @@ func (f *downloadCall) Call(ctx context.Context) (any, error) {
 		return nil, err
 	}
 	defer s.wakeOn(ctx)()
-	f.endTurn = f.core.lease.budget.awaitTurn(ctx)
+	f.endTurn = f.core.lease.budget.awaitTurn()
 	defer f.endTurn()
 	err = f.iterate(ctx, reflect.ValueOf(source))
 	canceled := context.Cause(ctx)
