@@ -155,7 +155,7 @@ func (n *Node) fullIn(rate float64) time.Duration {
 // It compares the minimum of each third of the pulses, so that uncollected garbage doesn't count as growth.
 func (n *Node) growthOf(size func(Pulse) int64, minRate float64) (rate float64, took time.Duration) {
 	pulses, isSilent := n.Pulses, func(p Pulse) bool { return p.Silent }
-	if slices.ContainsFunc(pulses, isSilent) { // copying them for every value would be most of an idle node's garbage
+	if slices.ContainsFunc(pulses, isSilent) { // copying them for every value would be much of an idle node's garbage
 		pulses = slices.DeleteFunc(slices.Clone(pulses), isSilent)
 	}
 	if len(pulses) < 3 {
