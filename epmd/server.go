@@ -195,7 +195,7 @@ func (m *mapper) serve(ctx context.Context, c *client) {
 	case kind == reqRegister:
 		m.register(ctx, c, body)
 	case kind == reqKill:
-		m.kill(c)
+		m.kill(ctx, c)
 	case kind == reqDump:
 		c.Write(appendDump(nil, c.port, m.list(), Owner{filepath.Base(os.Args[0]), os.Getpid(), m.node}))
 	default:
@@ -310,8 +310,8 @@ func (m *mapper) add(n registered) (creation uint32, err error) {
 	return m.creation, nil
 }
 
-// kill ends the server if that is allowed.
-func (m *mapper) kill(c *client) {
+// kill ends the server if that is allowed. It then waits for ctx, so that the client's connection outlasts the listeners.
+func (m *mapper) kill(ctx context.Context, c *client) {
 	m.mu.Lock()
 	allowed := m.allowKill && len(m.nodes) == 0
 	m.mu.Unlock()
@@ -321,6 +321,7 @@ func (m *mapper) kill(c *client) {
 	}
 	c.Write([]byte(killed))
 	m.stop()
+	<-ctx.Done()
 }
 
 // warnNodes logs which nodes lose their registration because the server ends.
