@@ -55,6 +55,7 @@ func TestMain(m *testing.M) {
 //	hangup NAME              closes the reading end of its standard output
 //	ended NAME CODE          waits for its end and checks the exit code
 //	exits CODE command...    runs a command and checks the exit code
+//	poll regexp command...   repeats a command until its standard output matches; with !, until it doesn't
 //
 // Every script has an epmd port of its own in ERL_EPMD_PORT. The epmd that its first node starts ends with the script.
 // It is always gonode's own: the one in PATH fails, like that of a version manager in a folder without a version.
@@ -87,6 +88,7 @@ func TestScripts(t *testing.T) {
 			"hangup":   hangup,
 			"ended":    ended,
 			"exits":    exits,
+			"poll":     poll,
 		},
 	})
 }
@@ -228,6 +230,18 @@ func hangup(ts *testscript.TestScript, _ bool, args []string) {
 
 func exits(ts *testscript.TestScript, _ bool, args []string) {
 	wantCode(ts, ts.Exec(args[1], args[2:]...), args[0])
+}
+
+func poll(ts *testscript.TestScript, neg bool, args []string) {
+	re := regexp.MustCompile("(?m)" + args[0])
+	tick := time.Tick(20 * time.Millisecond)
+	for start := time.Now(); time.Since(start) < patience; <-tick {
+		ts.Check(ts.Exec(args[1], args[2:]...))
+		if re.MatchString(ts.ReadFile("stdout")) != neg {
+			return
+		}
+	}
+	ts.Fatalf("the output hasn't changed as expected within %v", patience)
 }
 
 func wantCode(ts *testscript.TestScript, err error, want string) {
