@@ -90,21 +90,36 @@ func loggedErrors(v *view, n *Node) []Problem {
 	if !isUnusual {
 		p.Why += " This rate is normal for this node."
 	}
-	var typical Crash
-	votes := map[string]int{}
-	for _, e := range windows {
-		for _, c := range e.Examples {
-			if votes[c.Place]++; c.Place != "" && (typical.Place == "" || votes[c.Place] >= votes[typical.Place]) || typical.Place+typical.Reason == "" {
-				typical = c
-			}
-		}
-	}
-	if typical.Place != "" {
+	typical, share := typicalCrash(windows)
+	if share > 0.5 {
 		p.Text += ", mostly in " + Module(typical.Place)
+	} else if share > 0 {
+		p.Text += ", often in " + Module(typical.Place)
 	}
 	if typical.Reason != "" {
 		p.Why += fmt.Sprintf(" A typical reason is %s.", strings.ReplaceAll(typical.Reason, "Elixir.", ""))
 	}
 	p.Stack = frames(typical.Stack)
 	return []Problem{p}
+}
+
+// typicalCrash returns an example from the most frequent place, and the share of the examples from there. A place with
+// less than a fifth may be unrelated. Without any other, the example only has a reason, and the share is zero.
+func typicalCrash(windows []Errors) (typical Crash, share float64) {
+	var examples []Crash
+	for _, e := range windows {
+		examples = append(examples, e.Examples...)
+	}
+	votes := map[string]float64{}
+	for _, c := range examples {
+		votes[c.Place]++
+	}
+	for _, c := range examples {
+		if s := votes[c.Place] / float64(len(examples)); c.Place != "" && s >= max(share, 0.2) {
+			typical, share = c, s
+		} else if typical.Place+typical.Reason == "" {
+			typical.Reason = c.Reason
+		}
+	}
+	return typical, share
 }

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -116,6 +117,25 @@ func TestErrorRates(t *testing.T) {
 			require.Regexp(t, `errors a minute, mostly in Shop.Web:show/2$`, p.Text, name)
 		}
 		require.Equal(t, tt.want, strings.Join(got, " "), name)
+	}
+}
+
+// TestErrorPlace names a place only as strongly as the examples support it.
+func TestErrorPlace(t *testing.T) {
+	for placed, want := range map[int]string{0: "a minute", 1: "a minute", 2: "often in App:start/2", 6: "mostly in App:start/2"} {
+		n := well("a@h")
+		examples := slices.Repeat([]Crash{{Reason: "timeout"}}, 10)
+		for i := range placed {
+			examples[9-i] = Crash{Place: "Elixir.App:start/2"}
+		}
+		for range Confirmations {
+			n.Errors = append(n.Errors, Errors{now, 80, 10000, examples})
+			n.LearnErrorRate()
+		}
+		problems := Find(Cluster{Nodes: []Node{n}})
+		require.Len(t, problems, 1)
+		require.Regexp(t, want+"$", problems[0].Text)
+		require.Equal(t, placed < 2, strings.Contains(problems[0].Why, "A typical reason is timeout."))
 	}
 }
 
