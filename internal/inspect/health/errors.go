@@ -103,8 +103,8 @@ func loggedErrors(v *view, n *Node) []Problem {
 	return []Problem{p}
 }
 
-// typicalCrash returns an example from the most frequent place, and the share of the examples from there. A place with
-// less than a fifth may be unrelated. Without any other, the example only has a reason, and the share is zero.
+// typicalCrash returns an example from the most frequent place, and that place's share of all examples. It ignores
+// places with less than a fifth, because they may be unrelated. If no place is left, it returns only a reason.
 func typicalCrash(windows []Errors) (typical Crash, share float64) {
 	var examples []Crash
 	for _, e := range windows {

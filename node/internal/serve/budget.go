@@ -19,8 +19,8 @@ const (
 //
 // As the streams take more of the program's memory, their windows stop growing at one sixth, and new streams are
 // refused at one third. Nobody knows the size of the items when a stream is admitted, so at one half, a stream fails
-// if it has an item that is larger than its buffers. For the same reason, the iterators of streams that were admitted
-// together start one at a time once a third is used; see awaitTurn.
+// if it has an item that is larger than its buffers. For the same reason, iterators start one at a time once the
+// streams use a third; see awaitTurn.
 type streamBudget struct {
 	maxOpen   int
 	maxUnread int64 // bytes
@@ -37,11 +37,11 @@ type streamBudget struct {
 	released chan struct{} // closed when the next lease is released; nil if nobody waits for that
 }
 
-// turnTime limits the turn of an iterator, which may have to wait for its first item.
+// turnTime is the longest that one iterator can delay the next. Its first item may take much longer.
 const turnTime = 10 * time.Millisecond
 
-// awaitTurn waits until an iterator may start. The caller calls end when the first item has been charged, or the
-// iterator has returned, and may call it repeatedly.
+// awaitTurn waits until an iterator may start. Call end once the first item has been charged or the iterator has
+// returned. It is safe to call end more than once.
 //
 // An item takes memory before it can be charged. If hundreds of iterators produced their first item at the same time,
 // they could exhaust the memory before any of them is stopped. A canceled stream waits, too, because its iterator still
