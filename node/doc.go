@@ -13,7 +13,7 @@
 //	if err != nil {
 //		return err
 //	}
-//	defer n.Shutdown(ctx)
+//	defer n.Shutdown(context.Background())
 //
 //	// In Elixir, GenServer.call({:geo, :"go@10.0.0.5"}, {:hypot, 3.0, 4.0}) returns {:ok, 5.0}.
 //	err = node.ServeMethods(n, "geo", node.Methods{"hypot(x, y)": math.Hypot})

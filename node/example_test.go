@@ -21,7 +21,7 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer n.Shutdown(ctx)
+	defer n.Shutdown(context.Background())
 
 	var uptime string
 	err = n.RPC(ctx, "shop@127.0.0.1", "Elixir.Shop", "uptime", &uptime)
@@ -47,7 +47,7 @@ func startExampleNode() *node.Node {
 // calls it on itself.
 func ExampleNode_Export() {
 	ctx, n := context.Background(), startExampleNode()
-	defer n.Shutdown(ctx)
+	defer n.Shutdown(context.Background())
 
 	n.Export("calc", "add", func(a, b int) int { return a + b })
 
@@ -61,7 +61,7 @@ func ExampleNode_Export() {
 // GenServer.call({:currencies, :"go@127.0.0.1"}, "CH") returns {:ok, "CHF"}.
 func ExampleInline() {
 	ctx, n := context.Background(), startExampleNode()
-	defer n.Shutdown(ctx)
+	defer n.Shutdown(context.Background())
 
 	currencies := map[string]string{"CH": "CHF", "JP": "JPY"}
 	err := node.Serve(n, "currencies", func(_ context.Context, country string) (string, error) {
@@ -80,7 +80,7 @@ func ExampleInline() {
 // In Elixir, GenServer.call({:calc, :"go@127.0.0.1"}, {:add, 2, 3}) returns {:ok, 5}.
 func ExampleServeMethods() {
 	ctx, n := context.Background(), startExampleNode()
-	defer n.Shutdown(ctx)
+	defer n.Shutdown(context.Background())
 
 	err := node.ServeMethods(n, "calc", node.Methods{
 		"add(a, b)": func(a, b int) int { return a + b },
@@ -98,7 +98,7 @@ func ExampleServeMethods() {
 // In Elixir, GenServer.call({:greeter, :"go@127.0.0.1"}, "Ada") returns {:ok, "Hello, Ada"}.
 func ExampleServe() {
 	ctx, n := context.Background(), startExampleNode()
-	defer n.Shutdown(ctx)
+	defer n.Shutdown(context.Background())
 
 	node.Serve(n, "greeter", func(_ context.Context, name string) (string, error) {
 		return "Hello, " + name, nil
@@ -129,7 +129,7 @@ func (c *counter) HandleCall(_ gen.PID, _ gen.Ref, request any) (any, error) {
 // This example implements a stateful server as an Ergo actor.
 func ExampleNode_Runtime() {
 	ctx, n := context.Background(), startExampleNode()
-	defer n.Shutdown(ctx)
+	defer n.Shutdown(context.Background())
 
 	n.Runtime().SpawnRegister("counter", func() gen.ProcessBehavior { return &counter{} }, gen.ProcessOptions{})
 
@@ -143,7 +143,7 @@ func ExampleNode_Runtime() {
 // This example uses a mailbox to reply to gen_server:call({prices, 'go@127.0.0.1'}, apple).
 func ExampleMailbox() {
 	ctx, n := context.Background(), startExampleNode()
-	defer n.Shutdown(ctx)
+	defer n.Shutdown(context.Background())
 
 	box, err := n.Mailbox("prices")
 	if err != nil {
@@ -170,7 +170,7 @@ func ExampleMailbox() {
 // This example prints the nodes that join and leave the cluster.
 func ExampleNode_Events() {
 	ctx, n := context.Background(), startExampleNode()
-	defer n.Shutdown(ctx)
+	defer n.Shutdown(context.Background())
 
 	for event := range n.Events().Subscribe(ctx).All() {
 		switch event := event.(type) {

@@ -16,7 +16,7 @@ import (
 // File.stream!(path, 65_536). A caller that has all the data can also pass it directly, as this one does.
 func ExampleServeMethods_upload() {
 	ctx, n := context.Background(), startExampleNode()
-	defer n.Shutdown(ctx)
+	defer n.Shutdown(context.Background())
 
 	node.ServeMethods(n, "text", node.Methods{
 		"count_lines(file)": func(file io.Reader) (lines int, _ error) {

@@ -20,7 +20,7 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer n.Shutdown(ctx)
+	defer n.Shutdown(context.Background())
 	groups, err := pg.Open(n, "pg")
 	if err != nil {
 		log.Fatal(err)
@@ -65,7 +65,7 @@ func ExampleScope_Pick() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer n.Shutdown(ctx)
+	defer n.Shutdown(context.Background())
 	groups, err := pg.Open(n, "pg")
 	if err != nil {
 		log.Fatal(err)

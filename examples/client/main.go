@@ -34,7 +34,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer n.Shutdown(ctx)
+	defer n.Shutdown(context.Background())
 	stock := gen.ProcessID{Name: gen.Atom(os.Args[1]), Node: "shop@127.0.0.1"}
 	for _, name := range os.Args[2:] {
 		if found, err := find(ctx, n, stock, name); err != nil {

@@ -23,7 +23,7 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer n.Shutdown(ctx)
+	defer n.Shutdown(context.Background())
 
 	sub := n.Events().Subscribe(ctx)
 	defer sub.Close()
