@@ -66,7 +66,7 @@ lint: ## Run gofmt, vet and staticcheck, check go.mod and the rules in internal/
 generate: ## Rewrite the generated Elixir modules, after a change to internal/elixir or to the generator
 	@$(OTP) 27 elixir
 	$(GO) test -vet=off ./internal/format/client -run '^TestModule$$' -update
-	GONODE_UPDATE=1 $(GO) test -vet=off -run '^TestModule$$' ./examples/files ./examples/prices ./examples/mix/...
+	GONODE_UPDATE=1 $(GO) test -vet=off -run '^TestModule$$' ./examples/mix/...
 	GONODE_TEST="otp27 elixir" $(GO) test -vet=off -count=1 ./integration/serve -run '^TestGeneratedModules$$' -update
 
 # The default is a number of inputs, because Go 1.26 sometimes reports the end of a duration as a failure (go.dev/issue/75804).

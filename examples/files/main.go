@@ -2,6 +2,7 @@
 //
 //	go run ./examples/files --name files@127.0.0.1 --cookie secret
 //
+//	$ gonode client files@files@127.0.0.1 --cookie secret --module Shop.Files > examples/files/files.ex
 //	$ iex --name shop@127.0.0.1 --cookie secret -r examples/files/files.ex
 //	iex> Shop.Files.checksum(File.stream!("README.md", 65_536))
 //	iex> Shop.Files.total(Stream.map(1..100_000, &%{sku: "tea-#{&1}", cents: 100}))

@@ -13,13 +13,6 @@ import (
 	"gonode/node/nodetest"
 )
 
-// TestModule keeps the Elixir module up to date.
-func TestModule(t *testing.T) {
-	n := nodetest.Start(t)
-	require.NoError(t, serve(n))
-	nodetest.CheckModule(t, n, "files", nodetest.Module{Name: "Shop.Files", File: "files.ex"})
-}
-
 func TestFiles(t *testing.T) {
 	n, elixir := nodetest.Pair(t)
 	require.NoError(t, serve(n))

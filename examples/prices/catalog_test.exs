@@ -1,4 +1,5 @@
-# Tests Shop.Catalog without the Go service. A list takes the place of a stream:
+# Tests Shop.Catalog without the Go service. A list takes the place of a stream.
+# First generate prices.ex, as main.go shows. Then run:
 #
 #     cd examples/prices && elixir -r prices.ex -r catalog.ex catalog_test.exs
 ExUnit.start()

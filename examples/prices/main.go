@@ -2,6 +2,7 @@
 //
 //	go run ./examples/prices --name prices@127.0.0.1 --cookie secret
 //
+//	$ gonode client prices@prices@127.0.0.1 --cookie secret --module Shop.Prices > examples/prices/prices.ex
 //	$ iex --name shop@127.0.0.1 --cookie secret -r examples/prices/prices.ex
 //	iex> Shop.Prices.export("berlin") |> Enum.take(2)
 //	[%{sku: "tea-1", cents: 101}, %{sku: "tea-2", cents: 102}]

@@ -9,13 +9,6 @@ import (
 	"gonode/node/nodetest"
 )
 
-// TestModule keeps the Elixir module up to date.
-func TestModule(t *testing.T) {
-	n := nodetest.Start(t)
-	require.NoError(t, serve(n))
-	nodetest.CheckModule(t, n, "prices", nodetest.Module{Name: "Shop.Prices", File: "prices.ex"})
-}
-
 func TestPrices(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // uses a fake clock, so the work takes no time
 		n, elixir := nodetest.Pair(t)

@@ -7,7 +7,6 @@ import (
 	"io"
 	"iter"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -95,7 +94,7 @@ IO.puts("avoided"); IO.gets("")
 
 Stream.repeatedly(name) |> Enum.find(&(&1 == "first"))
 {:messages, []} = Process.info(self(), :messages)
-IO.puts("fine")`, "MODULE", filepath.Join(harness.Root, "examples/files/files.ex")))
+IO.puts("fine")`, "MODULE", generate(c, "files@first@127.0.0.1", "Shop.Files")))
 		script.Prints("^ready")
 		resume := harness.Suspend(t, first.Cmd.Process)
 		enter()

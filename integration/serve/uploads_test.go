@@ -140,7 +140,7 @@ Code.compile_file(%q)
 Application.put_env(:shop, Shop.Files, timeout: 60_000)
 {:ok, "%x"} = Shop.Files.checksum(Shop.Files.download("big.iso"))
 IO.puts("transferred")`,
-		filepath.Join(harness.Root, "examples/files/files.ex"), sum))
+		generate(c, "files@files@127.0.0.1", "Shop.Files"), sum))
 	script.Prints("^transferred")
 	script.Exits(0)
 	stopSmallContainer(t, program)

@@ -1,13 +1,11 @@
 package client
 
 import (
-	"os"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"gonode/internal/elixir"
 	"gonode/internal/format/contract"
 )
 
@@ -38,18 +36,4 @@ func TestIsEquivalent(t *testing.T) {
 		}
 	}
 	require.False(t, IsEquivalent(current, odd(), o), "a module of this version must be identical")
-}
-
-// nodetest.CheckModule accepts an outdated copy of the Elixir library, so the examples' own tests wouldn't catch one.
-func TestElixirLibraryCopiesInExamplesAreUpToDate(t *testing.T) {
-	for file, library := range map[string]string{
-		"files/files.ex":   elixir.Copy("Shop.Files", "Download", "Upload"),
-		"prices/prices.ex": elixir.Copy("Shop.Prices", "Download"),
-	} {
-		source, err := os.ReadFile("../../../examples/" + file)
-		require.NoError(t, err)
-		for module := range strings.SplitSeq(library, "\nend\n") {
-			require.True(t, strings.Contains(string(source), module), "%s is out of date; run make generate", file)
-		}
-	}
 }
