@@ -46,7 +46,7 @@ wait: 0s                         # how long to wait at startup for min_members, 
 http:
   listen: [9140]                 # serve the dashboard, health checks, metrics and events at this address: a port on the loopback
                                  # interface, host:port or unix:PATH
-  ping_interval: 15s             # interval between round-trip measurements, if the HTTP server is on
+  ping_interval: 15s             # interval between round-trip measurements, if the HTTP server or the health checks are on
   error_rate: 5                  # logged errors per second at which a node is bad; a tenth of that is a warning
   no_trace: false                # don't count the errors that Erlang nodes log, which uses a trace session on each
 
@@ -56,7 +56,8 @@ hooks:
   concurrency: 1                 # maximum number of concurrent runs of a hook; 1 preserves the order of events
   secret_file: hook.secret       # file with the key that signs webhooks
   run: ['nodeup,nodedown=logger "$GONODE_EVENT $GONODE_EVENT_NODE"'] # run a program, or post to a URL, for each event, such as
-                                 # nodeup,nodedown=logger (repeatable)
+                                 # nodeup,nodedown=logger (repeatable); problem and solved turn on the health checks; the last 2
+                                 # KiB of a program's output are logged at debug level
 
 # [live] Sources of nodes. Each topology has a name of your choice and a strategy. The node connects to all nodes that at least
 # one topology finds. libcluster's names for strategies and keys also work, such as Cluster.Strategy.Gossip. Every topology can also

@@ -23,7 +23,7 @@
 //
 // The stream begins with a nodeup event with "initial": true for each connected node, followed by a synced event. After
 // that, nodeup and nodedown events are sent as they occur. With event=all, the stream also includes discovery
-// decisions.
+// decisions. With event=problem,solved, it reports only the problems that the health checks find.
 //
 // A client that reconnects with since=ID or the Last-Event-ID header, as browsers do, receives the events it missed. If
 // those events are no longer buffered, the server sends a reset event and starts over with the connected nodes. With

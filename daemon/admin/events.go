@@ -145,8 +145,11 @@ func (st *stream) event(ev events.Event) error {
 	} else {
 		st.id = id
 	}
-	if slices.Contains(eventjson.Selectable(), e.Name) && st.kinds != nil && !slices.Contains(st.kinds, e.Name) {
-		return nil
+	if slices.Contains(eventjson.Selectable(), e.Name) && st.kinds != nil {
+		var ok bool
+		if e, ok = e.Select(func(name string) bool { return slices.Contains(st.kinds, name) }); !ok {
+			return nil
+		}
 	}
 	return st.write(id + frame(e))
 }

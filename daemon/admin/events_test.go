@@ -98,6 +98,18 @@ func (s *sse) until(kind string) []string {
 	}
 }
 
+func TestEventStreamSelectsProblems(t *testing.T) {
+	a := start(t, "a", freeport.Get())
+	_, url := serve(t, a, Config{PingInterval: -1})
+	problems, all := openStream(t, url+"/events?event=problem", ""), openStream(t, url+"/events?event=all", "")
+	problems.until("synced")
+	all.until("synced")
+	a.Events().Publish(events.Decision{Kind: "solved", Node: "b"})
+	a.Events().Publish(events.Decision{Kind: "problem", Node: "c"})
+	require.Equal(t, []string{"problem c"}, problems.until("problem"))
+	require.Equal(t, []string{"decision b"}, all.until("decision"))
+}
+
 func TestEventStreamStartsWithMembersAndResumes(t *testing.T) {
 	port := freeport.Get()
 	a, b := start(t, "a", port), start(t, "b", port)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"gonode/events"
+	"gonode/internal/format/eventjson"
 	"gonode/internal/inspect/health"
 	"gonode/strategy/engine"
 )
@@ -65,9 +66,9 @@ func (s *Server) report() {
 	s.mu.Unlock()
 	begun, ended := s.survey.Track(found)
 	for i, p := range slices.Concat(begun, ended) {
-		event := events.Decision{Kind: "problem", Reason: p.Text}
+		event := events.Decision{Kind: eventjson.Problem, Reason: p.Text}
 		if i >= len(begun) {
-			event.Kind = "solved"
+			event.Kind = eventjson.Solved
 		}
 		if len(p.Nodes) > 0 {
 			event.Node = p.Nodes[0]

@@ -151,7 +151,7 @@ func (c *Config) options() []option {
 				example:"[9140]" flag:"http" type:"address" help:"serve the dashboard, health checks, metrics and events
 				at this address: a port on the loopback interface, host:port or unix:PATH"`),
 			key(&c.HTTP.PingInterval, nil, `config:"ping_interval" default:"15s" flag:"ping-interval"
-				help:"interval between round-trip measurements, if the HTTP server is on"`),
+				help:"interval between round-trip measurements, if the HTTP server or the health checks are on"`),
 			key(&c.HTTP.ErrorRate, into(survey.ParseErrorRate), `config:"error_rate" default:"5" flag:"error-rate"
 				help:"logged errors per second at which a node is bad; a tenth of that is a warning"`),
 			key(&c.HTTP.NoTrace, nil, `config:"no_trace" default:"false" flag:"no-trace"
@@ -184,7 +184,8 @@ func hookOptions(all *[]hooks.Hook) []option {
 		return h, cmp.Or(err, h.Check())
 	}), `config:"run" default:"(none)" example:"['nodeup,nodedown=logger \"$GONODE_EVENT $GONODE_EVENT_NODE\"']"
 		flag:"hook" type:"events=program"
-		help:"run a program, or post to a URL, for each event, such as nodeup,nodedown=logger (repeatable)"`)
+		help:"run a program, or post to a URL, for each event, such as nodeup,nodedown=logger (repeatable); problem
+		and solved turn on the health checks; the last 2 KiB of a program's output are logged at debug level"`)
 	run.private = true
 	run.split = hooks.Split // a plain split on commas would break up event lists such as nodeup,nodedown
 	return []option{

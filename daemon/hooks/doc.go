@@ -5,6 +5,9 @@
 // ops" runs page when a node named shop goes down. "*" matches all events. If the events are omitted, the hook handles
 // nodeup and nodedown.
 //
+// The events problem and solved report the results of the health checks, and naming one of them turns the checks on. A
+// hook that selects "*" or decision doesn't turn them on, and receives these events as decisions of those kinds.
+//
 // A [Hook] consists of a [Filter] that selects events, and a program or URL. A [Runner] runs hooks. Each hook has its
 // own queue and workers, so a hook that hangs delays neither the node nor other hooks. When a queue is full, events are
 // coalesced by node, and the skipped events are counted.
@@ -12,7 +15,7 @@
 // On standard input, a program receives either the event as JSON or the list of members; see [Input]. It also receives
 // the following environment variables, which are empty if they don't apply to the event.
 //
-//	GONODE_EVENT                nodeup, nodedown, decision, strategy_failed or strategy_recovered
+//	GONODE_EVENT                nodeup, nodedown, problem, solved, decision, strategy_failed or strategy_recovered
 //	GONODE_EVENT_HOOK           the name of the hook
 //	GONODE_EVENT_SELF           the node that runs the hook
 //	GONODE_EVENT_NODE           the node that the event is about
@@ -31,7 +34,8 @@
 //
 // The program also inherits the environment of this process, except variables that may hold secrets (GONODE_COOKIE,
 // GONODE_HOOK, GONODE_OPTION, GONODE_SET and GONODE_APP_*) and those that systemd sets for this process only. It runs
-// in its own process group, which is killed after Hook.Timeout.
+// in its own process group, which is killed after Hook.Timeout. The last 2 KiB of its output are logged: at debug level
+// if it succeeds, and as a warning if it fails.
 //
 // A webhook receives the same JSON in a POST request. Requests that fail with a network error or with status 408, 429
 // or 5xx are retried with backoff. If the hook has a secret, the Gonode-Signature-256 header contains "sha256="

@@ -120,13 +120,15 @@ var looksLikeFilter = regexp.MustCompile(`^\s*(\*|[\w-]+)(:[^,/\s]*)?\s*(,\s*(\*
 
 // isFilter reports whether the text before an "=" is a list of events. Misspelled events are accepted so that Parse can
 // report them. A word with capital letters is taken to be a variable, as in TOKEN=x, unless it resembles an event name.
+// PROBLEM and SOLVED are ordinary words, so they are always variables.
 func isFilter(text string) bool {
 	if !looksLikeFilter.MatchString(text) {
 		return false
 	}
+	names := slices.DeleteFunc(eventjson.Selectable(), eventjson.IsProblem)
 	for _, item := range input.List(text) {
 		kind, _, _ := strings.Cut(item, ":")
-		if strings.Trim(kind, "abcdefghijklmnopqrstuvwxyz_*") != "" && nearest.Typo(kind, eventjson.Selectable()) == "" {
+		if strings.Trim(kind, "abcdefghijklmnopqrstuvwxyz_*") != "" && nearest.Typo(kind, names) == "" {
 			return false
 		}
 	}
@@ -205,21 +207,28 @@ func (f Filter) check() error {
 	return nil
 }
 
-// match reports whether f selects ev.
-func (f Filter) match(ev eventjson.Event) bool {
+// match reports whether f selects ev, and returns the event that the hook receives.
+func (f Filter) match(ev eventjson.Event) (eventjson.Event, bool) {
 	if !slices.Contains(eventjson.Selectable(), ev.Name) {
-		return false
+		return ev, false
 	}
 	if len(f) == 0 {
-		return eventjson.IsNode(ev.Name)
+		return ev, eventjson.IsNode(ev.Name)
 	}
+	return ev.Select(func(name string) bool {
+		return slices.ContainsFunc(f, func(item string) bool {
+			want, pattern, hasPattern := strings.Cut(item, ":")
+			ok, _ := path.Match(pattern, ev.Node)
+			return (want == "*" || want == name) && (!hasPattern || ok)
+		})
+	})
+}
+
+// NeedsHealthChecks reports whether f names problem or solved, which occur only while the health checks run.
+func (f Filter) NeedsHealthChecks() bool {
 	return slices.ContainsFunc(f, func(item string) bool {
-		want, pattern, hasPattern := strings.Cut(item, ":")
-		if want != "*" && want != ev.Name {
-			return false
-		}
-		ok, _ := path.Match(pattern, ev.Node)
-		return !hasPattern || ok
+		kind, _, _ := strings.Cut(item, ":")
+		return eventjson.IsProblem(kind)
 	})
 }
 

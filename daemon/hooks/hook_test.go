@@ -3,6 +3,7 @@ package hooks
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -30,6 +31,8 @@ func TestParseHookSpec(t *testing.T) {
 		{"*=page", "page", Filter{"*"}, sh("page"), ""},
 		{"/bin/page --key=value", "page", nil, sh("/bin/page --key=value"), ""},
 		{"TOKEN=secret page", "sh", nil, sh("TOKEN=secret page"), ""},
+		{"PROBLEM=disk page", "sh", nil, sh("PROBLEM=disk page"), ""},
+		{"problem,solved=page", "page", Filter{"problem", "solved"}, sh("page"), ""},
 		{"decision=https://h.example.org/secret?x=y", "h.example.org", Filter{"decision"}, nil, "https://h.example.org/secret?x=y"},
 		{"http://h:8080/x?a=b", "h:8080", nil, nil, "http://h:8080/x?a=b"},
 	} {
@@ -104,11 +107,37 @@ func TestFilterMatch(t *testing.T) {
 	} {
 		var got []events.Event
 		for _, ev := range []events.Event{up, down, decided, failed, events.Synced{}, events.Skipped{}} {
-			if c.filter.match(eventjson.New("", ev)) {
+			if _, ok := c.filter.match(eventjson.New("", ev)); ok {
 				got = append(got, ev)
 			}
 		}
 		require.Equal(t, c.want, got, "%v", c.filter)
+	}
+}
+
+func TestProblemsAreDecisionsUnlessSelectedOnlyByName(t *testing.T) {
+	for _, c := range []struct {
+		filter, want string
+		checks       bool
+	}{
+		{"*", "decision decision decision", false},
+		{"decision", "decision decision decision", false},
+		{"*,problem", "decision decision decision", true},
+		{"problem", "problem", true},
+		{"nodeup,solved:db*@*", "solved", true},
+		{"problem:web*@*", "", true},
+		{"decision:web*@*,problem,solved", "problem solved", true},
+	} {
+		filter := Filter(strings.Split(c.filter, ","))
+		var got []string
+		for _, kind := range []string{"failed", "problem", "solved"} {
+			if ev, ok := filter.match(eventjson.New("", events.Decision{Kind: kind, Node: "db1@h"})); ok {
+				require.Equal(t, kind, ev.Kind)
+				got = append(got, ev.Name)
+			}
+		}
+		require.Equal(t, c.want, strings.Join(got, " "), c.filter)
+		require.Equal(t, c.checks, filter.NeedsHealthChecks(), c.filter)
 	}
 }
 

@@ -15,11 +15,11 @@ import (
 	"gonode/internal/util/program"
 )
 
-// runProgram runs the program for ev and waits for it to exit.
-func (h *activeHook) runProgram(ctx context.Context, ev eventjson.Event) error {
+// runProgram runs the program for ev, waits for it to exit, and returns the last part of its output.
+func (h *activeHook) runProgram(ctx context.Context, ev eventjson.Event) (string, error) {
 	members := slices.DeleteFunc(h.runner.cfg.Hub.Members(), func(up events.NodeUp) bool { return up.Visitor })
 	env := append(program.Environ(), h.environment(ev, len(members))...)
-	return program.Program{Command: h.Command, Env: env, Stdin: h.input(ev, members), Timeout: h.Timeout}.Run(ctx)
+	return program.Program{Command: h.Command, Env: env, Stdin: h.input(ev, members), Timeout: h.Timeout}.Tail(ctx)
 }
 
 // environment returns the GONODE_EVENT variables that are listed in the package documentation.

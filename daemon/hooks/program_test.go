@@ -54,7 +54,8 @@ func runHooks(t *testing.T, ctx context.Context, hooks ...Hook) *fixture {
 	t.Helper()
 	r := &fixture{done: make(chan error, 1)}
 	var err error
-	r.Runner, err = New(Config{Self: "go@h", Hub: &r.hub, Hooks: hooks, Logger: slog.New(slog.NewTextHandler(&r.log, nil))})
+	logger := slog.New(slog.NewTextHandler(&r.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	r.Runner, err = New(Config{Self: "go@h", Hub: &r.hub, Hooks: hooks, Logger: logger})
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(ctx)
 	go func() { r.done <- r.Run(ctx) }() // exits when the hub closes or ctx is done
@@ -136,6 +137,14 @@ func TestStartupLogListsHooksWithoutSecrets(t *testing.T) {
 	require.Contains(t, r.log.String(),
 		`msg="hooks started" hooks="[nodeup=true nodedown=true-2 nodeup,nodedown=h nodeup,nodedown=sh]"`)
 	require.NotContains(t, r.log.String(), "xyzzy")
+}
+
+func TestEndOfOutputIsLoggedAtDebugLevel(t *testing.T) {
+	r := runHooks(t, t.Context(), Hook{Command: shell("seq 100000; echo done >&2")})
+	r.hub.Publish(events.NodeUp{Node: "a@h"})
+	r.finish(t)
+	require.Regexp(t, `level=DEBUG msg="hook ran" .* output=".* 100000 done"`, r.log.String())
+	require.Less(t, len(r.log.String()), 3000)
 }
 
 // requireFile compares the content of a file with want. It ignores the number of members, which depends on when the

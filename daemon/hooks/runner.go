@@ -114,7 +114,7 @@ func (h *activeHook) work(ctx context.Context, sub *events.Subscription) {
 			h.skipped.Add(skipped.Count)
 			h.log().Warn("slow hook skipped events", "hook", h.Name, "events", skipped.Count)
 		}
-		if published := eventjson.New(h.runner.cfg.Self, ev); h.Events.match(published) {
+		if published, ok := h.Events.match(eventjson.New(h.runner.cfg.Self, ev)); ok {
 			h.handle(ctx, published)
 		}
 	}
@@ -127,17 +127,21 @@ func (h *activeHook) handle(ctx context.Context, ev eventjson.Event) {
 	h.busy.Add(1)
 	defer h.busy.Add(-1)
 	begin := time.Now()
+	var output string
 	var err error
 	if h.URL != "" {
 		err = h.post(ctx, ev)
 	} else {
-		err = h.runProgram(ctx, ev)
+		output, err = h.runProgram(ctx, ev)
 	}
-	took := time.Since(begin)
+	attrs := []any{"hook", h.Name, "event", ev.Name, "node", ev.Node, "peer", ev.Node, "took", time.Since(begin)}
 	switch {
 	case err == nil:
 		h.ok.Add(1)
-		h.log().Debug("hook ran", "hook", h.Name, "event", ev.Name, "node", ev.Node, "peer", ev.Node, "took", took)
+		if output != "" {
+			attrs = append(attrs, "output", output)
+		}
+		h.log().Debug("hook ran", attrs...)
 		return
 	case errors.Is(err, program.ErrTimeout):
 		h.timedOut.Add(1)
@@ -145,7 +149,7 @@ func (h *activeHook) handle(ctx context.Context, ev eventjson.Event) {
 		h.failed.Add(1)
 	}
 	if ctx.Err() == nil {
-		h.log().Warn("hook failed", "hook", h.Name, "event", ev.Name, "node", ev.Node, "peer", ev.Node, "took", took, "error", err)
+		h.log().Warn("hook failed", append(attrs, "error", err)...)
 	}
 }
 

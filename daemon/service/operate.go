@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -63,7 +64,8 @@ func (r *runner) operate(ctx context.Context, c *config.Config, n *node.Node, lo
 	http.Logger = logger
 	http.Metrics = wrapCollectors(r.program.Metrics, logger)
 	http.Ready = o.ready.check
-	if len(http.Listen) == 0 {
+	needsChecks := slices.ContainsFunc(c.Hooks, func(h hooks.Hook) bool { return h.Events.NeedsHealthChecks() })
+	if len(http.Listen) == 0 && !needsChecks {
 		http.PingInterval = -1 // no background polling, since only local commands use the server
 	}
 	if http.UserSocket, err = userSocket(r.App, n.Name()); err != nil {

@@ -23,6 +23,10 @@ const (
 	StrategyFailed    = "strategy_failed"
 	StrategyRecovered = "strategy_recovered"
 
+	// These are kinds of decisions, which can also be selected as events; see [Event.Select].
+	Problem = "problem"
+	Solved  = "solved"
+
 	// These events occur only in HTTP streams, and have only the fields V and Name.
 	Reset = "reset" // the stream can't be resumed: the client must discard its member list, and a new one follows
 	End   = "end"   // the node or the server is shutting down
@@ -30,12 +34,15 @@ const (
 
 // Selectable returns the names of the events that clients and hooks can select.
 func Selectable() []string {
-	return []string{NodeUp, NodeDown, Decision, StrategyFailed, StrategyRecovered}
+	return []string{NodeUp, NodeDown, Problem, Solved, Decision, StrategyFailed, StrategyRecovered}
 }
 
 // IsNode reports whether name is nodeup or nodedown. These two events are selected by default; the other selectable events
 // require the events.Discovery option.
 func IsNode(name string) bool { return name == NodeUp || name == NodeDown }
+
+// IsProblem reports whether name is problem or solved. These two events occur only while the health checks run.
+func IsProblem(name string) bool { return name == Problem || name == Solved }
 
 // MaxReason is the length in bytes at which a nodedown reason is truncated.
 const MaxReason = 4096
@@ -117,6 +124,15 @@ func New(self string, ev events.Event) Event {
 		e.Source = ev.Source
 	}
 	return e
+}
+
+// Select reports whether a reader that has selected certain event names receives e, and returns the event to deliver. A
+// problem or its solution is a decision, unless the reader has selected only its kind. In that case, the kind is its name.
+func (e Event) Select(isSelected func(name string) bool) (Event, bool) {
+	if IsProblem(e.Kind) && !isSelected(e.Name) {
+		e.Name = e.Kind
+	}
+	return e, isSelected(e.Name)
 }
 
 func (e *Event) setReason(reason string) {

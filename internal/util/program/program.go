@@ -43,7 +43,13 @@ const (
 // includes the last part of the output.
 //
 // On Unix, the program runs in a process group of its own. When ctx is done, the whole group is killed.
-func (p Program) Run(ctx context.Context) error { return p.run(ctx, nil) }
+func (p Program) Run(ctx context.Context) error {
+	_, err := p.run(ctx, nil)
+	return err
+}
+
+// Tail is like [Program.Run], but also returns the last 2 KiB of the standard output and standard error, on one line.
+func (p Program) Tail(ctx context.Context) (string, error) { return p.run(ctx, nil) }
 
 // Output is like [Program.Run], but returns the standard output. It fails if there are more than limit bytes. If the
 // program leaves a process behind that could write more, Output kills that process and fails.
@@ -51,12 +57,12 @@ func (p Program) Output(ctx context.Context, limit int) ([]byte, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stdout := head{max: limit, full: func() { cancel(fmt.Errorf("%w than %d bytes", errTooLong, limit)) }}
-	err := p.run(ctx, &stdout)
+	_, err := p.run(ctx, &stdout)
 	return stdout.b.Bytes(), err
 }
 
-// run runs the program. If stdout is nil, errors include the standard output as well as the standard error.
-func (p Program) run(ctx context.Context, stdout io.Writer) error {
+// run runs the program, and returns the last part of its standard error. If stdout is nil, that includes the standard output.
+func (p Program) run(ctx context.Context, stdout io.Writer) (string, error) {
 	if p.Timeout > 0 {
 		timed, cancel := context.WithTimeoutCause(ctx, p.Timeout, fmt.Errorf("%w: killed after %v", ErrTimeout, p.Timeout))
 		defer cancel()
@@ -90,7 +96,7 @@ func (p Program) run(ctx context.Context, stdout io.Writer) error {
 	if cause := context.Cause(ctx); cause != nil && err != nil {
 		err = cause
 	}
-	return describe(err, message.String())
+	return message.String(), describe(err, message.String())
 }
 
 // describe adds the program's output to err, or a hint if there was no output.
