@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,13 +32,10 @@ func (r *release) addressCheckout(ctx context.Context) error {
 		return err
 	}
 	defer os.RemoveAll(proxy)
-	repository := strings.TrimPrefix(repositoryURL(r.module), "https://")
-	r.image = cmp.Or(r.image, strings.ToLower(strings.TrimSuffix(repository, ".git")))
 	if err := r.setAddress(ctx, ".", proxy); err != nil {
 		return fmt.Errorf("%w\nTo undo the changes so far, run: git restore :/", err)
 	}
-	fmt.Fprintf(r.stderr, "The module is now %s, and the manifests use the image %s. Review the changes, and commit them.\n",
-		r.module, r.image)
+	fmt.Fprintf(r.stderr, "The module is now %s. Review the changes, and commit them.\n", r.module)
 	return nil
 }
 

@@ -22,7 +22,7 @@ func TestMakeAddressGivesInstallableClone(t *testing.T) {
 	const commit = "git add --all; git -c user.name=x -c user.email=x -c commit.gpgSign=false commit -q --allow-empty -m x; "
 	s.shell(t, clone, "git checkout -q -B main; "+commit+"make address MODULE="+address+"; "+commit+"git clone -q --bare . ../gonode.git")
 	require.Empty(t, s.shell(t, clone, "git grep -n "+placeholder+" -- . ':!integration/release' || true"))
-	require.Contains(t, s.shell(t, clone, "cat deploy/kubernetes/deployment.yaml"), "image: git.example.org/acme/gonode:latest")
+	require.Contains(t, s.shell(t, clone, "cat deploy/kubernetes/deployment.yaml"), "image: gonode:latest", "without IMAGE")
 	t.Run("tests", func(t *testing.T) { s.shell(t, clone, "go build ./... ./integration/...; GONODE_TEST= make test") })
 
 	readme := s.shell(t, clone, "cat README.md")

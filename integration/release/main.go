@@ -35,7 +35,7 @@ func main() {
 	flag.StringVar(&r.module, "module", "", "address where the module will be published, such as git.example.org/acme/gonode")
 	flag.StringVar(&r.maintainer, "maintainer", "", "name and address of the packages' maintainer (default: author of the last commit)")
 	flag.StringVar(&r.out, "o", "bin/release", "folder for the release; its contents are replaced")
-	flag.StringVar(&r.image, "image", "", "image for the Kubernetes manifests (default with -address: the module's address)")
+	flag.StringVar(&r.image, "image", "", "image for the Kubernetes manifests (default: unchanged)")
 	onlyAddress := flag.Bool("address", false, "give the checkout its address instead of making a release")
 	flag.Parse()
 	run := r.make
