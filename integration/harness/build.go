@@ -20,7 +20,7 @@ func BuildCommand() error { return buildCommand() }
 
 var (
 	buildCommand  = builder("cmd/gonode")
-	buildExamples = builder("integration/images", "examples/client", "examples/ergo", "examples/files", "examples/pubsub",
+	buildExamples = builder("integration/payloads", "examples/client", "examples/ergo", "examples/files", "examples/pubsub",
 		"examples/stock", "examples/subscribe", "examples/team", "examples/thumbnails", "examples/worker")
 )
 

@@ -24,7 +24,7 @@ func TestLargeRequestsStayWithinMemoryLimit(t *testing.T) {
 	needs.Memory(t)
 	harness.OneReleaseAlone(t, func(t *testing.T, c *harness.Cluster) {
 		const limit = 128 << 20
-		program := c.Example(limitMemory(t, limit) + "exec images --name images@127.0.0.1")
+		program := c.Example(limitMemory(t, limit) + "exec payloads --name images@127.0.0.1")
 		c.Gonode("wait images@127.0.0.1 --timeout 1m").Exits(0)
 		results := c.Beam("shop").Eval(t, fmt.Sprintf(`
 			End = erlang:monotonic_time(millisecond) + %d,

@@ -163,7 +163,7 @@ func TestConcurrentStreamsStayWithinMemoryLimit(t *testing.T) {
 	needs.Memory(t)
 	needs.Elixir(t)
 	c := harness.NewCluster(t, "27")
-	program := c.Example(limitMemory(t, smallContainer) + "exec images --name images@127.0.0.1")
+	program := c.Example(limitMemory(t, smallContainer) + "exec payloads --name images@127.0.0.1")
 	c.Gonode("wait images@127.0.0.1 --timeout 1m").Exits(0)
 	script, _ := c.Script(fmt.Sprintf(`
 Code.compile_file(%q)

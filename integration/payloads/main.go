@@ -1,4 +1,4 @@
-// Command images is a node for tests that limit memory. Its "images" service echoes the image that it receives, and its
+// Command payloads is a node for tests that limit memory. Its "images" service echoes the image that it receives, and its
 // "frames" service has streaming functions.
 package main
 
