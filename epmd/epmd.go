@@ -1,4 +1,5 @@
-// Package epmd implements a client and a server for the protocol of epmd, the Erlang port mapper daemon.
+// Package epmd implements the protocol of epmd, the Erlang port mapper daemon, for package node, which most programs
+// should use instead.
 //
 // An Erlang node normally registers its name and port with the epmd on its host, and other nodes query that epmd for
 // the port before they connect. [Register] registers a node and keeps it registered, a [Client] looks up nodes, and a

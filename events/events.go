@@ -1,9 +1,9 @@
 // Package events reports which nodes join and leave a cluster.
 //
-// A [Hub] delivers events to its subscribers, and node.Node.Events returns a node's hub. A [Subscription]
+// A [Hub] delivers events to its subscribers, and n.Events() returns the hub of a node.Node n. A [Subscription]
 // starts with the nodes that are already connected, and continues with new events:
 //
-//	for ev := range node.Events().Subscribe(ctx).All() {
+//	for ev := range n.Events().Subscribe(ctx).All() {
 //		switch ev := ev.(type) {
 //		case events.NodeUp:
 //			fmt.Println("up", ev.Node)

@@ -54,6 +54,7 @@ var notRun = map[string]string{
 	"go run ./examples/geo":            "TestReadme builds and runs it",
 	"go run ./integration/bench":       "takes minutes; integration/bench has a test of its own",
 	"GONODE_TEST=":                     "a test that takes minutes",
+	"mix gonode.gen ":                  "needs a Mix project, which integration/run has",
 	"gonode client ":                   "TestGeneratedModules runs it with the service",
 	"gonode eval app@127.0.0.1 'Node.": "needs a node with Elixir",
 	"gonode doctor --kubernetes":       "needs the API of Kubernetes, which integration/kubernetes has",

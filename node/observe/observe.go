@@ -1,9 +1,9 @@
-// Package observe lets Phoenix LiveDashboard, observer and etop inspect a Go node.
+// Package observe lets Phoenix LiveDashboard, observer and etop inspect a Go node; most programs should use package
+// daemon instead, which calls [Serve] for them.
 //
 // [Serve] exports the functions that these tools call on remote nodes, so node.Config.Permissions controls
-// who may use them. Programs that use package daemon export them by default. The node does not run any code
-// that a tool sends to it. Views that do not apply to a Go program, such as ETS tables, are empty. On OTP 23,
-// etop needs the option -tracing off.
+// who may use them. The node does not run any code that a tool sends to it. Views that do not apply to a Go
+// program, such as ETS tables, are empty. On OTP 23, etop needs the option -tracing off.
 //
 // Services are shown as applications. The reduction count of a process is the number of messages and calls
 // that it has received. Its memory is the size of its queued messages, because Go does not track memory per

@@ -1,4 +1,5 @@
-// Package dns provides a strategy that discovers nodes through DNS records:
+// Package dns provides the strategy that programs built on package daemon select with --strategy dns instead of
+// importing it. It discovers nodes through DNS records:
 //
 //	s := &dns.Strategy{Self: "app@10.0.0.1", Queries: []dns.Query{{Name: "app.internal"}}}
 //

@@ -1,5 +1,5 @@
-// Package epmd provides a strategy that connects to a fixed list of nodes, and to the nodes registered with
-// epmd on a list of hosts:
+// Package epmd provides the strategy that programs built on package daemon select with --strategy epmd instead of
+// importing it. It connects to a fixed list of nodes, and to the nodes registered with epmd on a list of hosts:
 //
 //	s := &epmd.Strategy{Nodes: []string{"a@db1.example.org"}, Hosts: []string{"db2.example.org"}}
 //

@@ -1,6 +1,7 @@
-// Package gossip provides a strategy that discovers nodes through UDP packets, and interoperates with the
-// Gossip strategies of libcluster and skycluster. Each node announces its name by multicast or broadcast
-// every few seconds, and connects to the nodes whose announcements it receives:
+// Package gossip provides the strategy that programs built on package daemon select with --strategy gossip instead of
+// importing it. It discovers nodes through UDP packets, and interoperates with the Gossip strategies of libcluster and
+// skycluster. Each node announces its name by multicast or broadcast every few seconds, and connects to the nodes whose
+// announcements it receives:
 //
 //	s := &gossip.Strategy{Self: "app@10.0.0.1", Secret: "somepassword"}
 //

@@ -10,8 +10,11 @@ defmodule ShopWeb do
     end
   end
 
+  def get_req_header(conn, "content-type"), do: [conn.type]
   def send_resp(conn, status, body), do: %{conn | status: status, sent: body}
   def send_chunked(conn, status), do: %{conn | status: status}
   def chunk(%{status: 200} = conn, data), do: {:ok, %{conn | sent: conn.sent <> data}}
 end
+
+defmodule Plug.Upload, do: defstruct([:path])
 

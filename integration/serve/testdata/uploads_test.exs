@@ -42,9 +42,13 @@ defmodule UploadsTest do
     assert File.read!("copy.md") == data
 
     controller = ShopWeb.FileController
-    conn = %{unread: data, status: nil, sent: ""}
+    conn = %{type: "application/octet-stream", unread: data, status: nil, sent: ""}
     {:ok, sum} = sha(data)
     assert %{unread: "", status: 200, sent: ^sum} = controller.upload(conn, %{})
+    form = %{conn | type: "multipart/form-data; boundary=x", unread: ""}
+    file = struct(Plug.Upload, path: "README.md")
+    assert %{status: 200, sent: ^sum} = controller.upload(form, %{"file" => file})
+    assert %{status: 415} = controller.upload(form, %{"other" => file})
     assert %{status: 200, sent: ^data} = controller.download(conn, %{"name" => "README.md"})
     assert %{status: 404} = controller.download(conn, %{"name" => "missing"})
     assert_no_messages()
