@@ -1,13 +1,11 @@
 package dist
 
 import (
-	"bytes"
 	"io"
 	"net"
 	"os"
 	"os/exec"
 	"runtime"
-	"runtime/debug"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -20,10 +18,11 @@ import (
 
 	"gonode/dist/internal/conntest"
 	"gonode/etf"
+	"gonode/internal/util/safe"
 )
 
 // isInline reports whether the caller is running on the receive loop.
-func isInline() bool { return bytes.Contains(debug.Stack(), []byte("(*Conn).runInline")) }
+func isInline() bool { return safe.Inside((*Conn).runInline) }
 
 // inlinePair holds both ends of a connection. The sender sends int64 messages, and the receiver runs a function for each.
 type inlinePair struct {

@@ -1,15 +1,14 @@
 package node_test
 
 import (
-	"bytes"
 	"context"
 	"io"
 	"iter"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"ergo.services/ergo/gen"
 	"github.com/stretchr/testify/assert"
@@ -22,22 +21,26 @@ import (
 
 // These tests use synctest's fake clock, so that a busy machine doesn't make a function count as slow.
 
-// isInline reports whether the calling function is running in a connection's receive loop.
-func isInline() bool { return bytes.Contains(debug.Stack(), []byte("dist.(*Conn).runInline")) }
-
-// inlinePair returns two nodes whose connection is idle and ready to run functions inline.
-func inlinePair(t *testing.T, change ...func(*node.Config)) (*node.Node, *nodetest.Peer) {
-	n, peer := nodetest.Pair(t, change...)
+// inlinePair returns two nodes whose connection is idle and ready to run functions inline. isInline reports whether the
+// calling function is running in n's receive loop, in which case n doesn't receive a message from peer.
+func inlinePair(t *testing.T, change ...func(*node.Config)) (n *node.Node, peer *nodetest.Peer, isInline func() bool) {
+	n, peer = nodetest.Pair(t, change...)
 	synctest.Wait()
 	peer.RPC("erlang", "node") // the first call moves the receive loop from dist.Conn.Serve to another goroutine
 	synctest.Wait()
-	return n, peer
+	return n, peer, func() bool {
+		before := n.Stats().Undelivered
+		peer.Send("nobody", 1)
+		time.Sleep(time.Microsecond) // too short for another goroutine to take over the loop
+		return n.Stats().Undelivered == before
+	}
 }
 
 func TestOnlyEligibleCallsRunInline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		middleware := make(chan bool, 100)
-		n, peer := inlinePair(t, func(c *node.Config) {
+		var isInline func() bool
+		n, peer, isInline := inlinePair(t, func(c *node.Config) {
 			c.Middleware = []node.Middleware{func(ctx context.Context, _ *node.CallInfo, next func(context.Context) error) error {
 				middleware <- isInline()
 				return next(ctx)
@@ -100,7 +103,7 @@ func TestStreamingFunctionCannotBeInline(t *testing.T) {
 
 func TestInlineFunctionMayBlockPanicOrCallBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, peer := inlinePair(t)
+		n, peer, isInline := inlinePair(t)
 		require.NoError(t, peer.Node.Export("calc", "double", func(i int) int { return 2 * i }))
 		blocked, canceled := make(chan struct{}), make(chan struct{})
 		inline := func(f func(context.Context) (int, error)) node.Method {
@@ -154,7 +157,7 @@ func TestInlineFunctionMayBlockPanicOrCallBack(t *testing.T) {
 // After an inline call, the receive loop must not pick up a task that was waiting for the same worker.
 func TestQueuedTaskDoesNotRunInline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, peer := inlinePair(t)
+		n, peer, isInline := inlinePair(t)
 		second := make(chan bool)
 		require.NoError(t, node.ServeMethods(n, "serial", node.Methods{
 			"first": func(ctx context.Context) (bool, error) {
