@@ -9,6 +9,7 @@ import (
 )
 
 func TestRemoteMonitorsReportActorExitReasons(t *testing.T) {
+	t.Parallel()
 	const count = 100
 	a, b := twoNodes(t)
 	watcher := mailbox(t, a, "")
@@ -26,8 +27,7 @@ func TestRemoteMonitorsReportActorExitReasons(t *testing.T) {
 		require.NoError(t, b.Runtime().SendExit(pid, gen.TerminateReasonShutdown))
 	}
 	for range count {
-		m, err := watcher.Receive(testContext(t))
-		require.NoError(t, err)
+		m := nextMessage(t, watcher)
 		require.ErrorIs(t, m.Body.(Down).Reason, gen.TerminateReasonShutdown)
 	}
 }

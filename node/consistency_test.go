@@ -66,6 +66,7 @@ func priceOf(_ context.Context, s sku) (price, error) {
 }
 
 func TestRepliesDoNotDependOnMiddlewareOrCallerNode(t *testing.T) {
+	t.Parallel()
 	nothing := func(ctx context.Context, _ *CallInfo, next func(context.Context) error) error { return next(ctx) }
 	port := freeport.Get()
 	quiet := func(c *Config) { c.Logger = slog.New(slog.DiscardHandler) }

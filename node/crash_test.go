@@ -79,6 +79,7 @@ func (j *syncLog) count(what string) int { return strings.Count(j.String(), what
 // If user code panics or calls runtime.Goexit, the caller gets a reply at once, the worker is freed, and the failure is
 // counted and logged. User code includes handlers, middleware, and the methods that decode arguments and encode results.
 func TestPanicOrGoexitFailsOnlyTheCall(t *testing.T) {
+	t.Parallel()
 	var log syncLog
 	port := freeport.Get()
 	around := func(ctx context.Context, call *CallInfo, next func(context.Context) error) error {
@@ -124,8 +125,7 @@ func TestPanicOrGoexitFailsOnlyTheCall(t *testing.T) {
 					}
 					cNode := mailbox(t, b, "") // act like a C or Java node, which calls functions by sending messages to rex
 					require.NoError(t, cNode.Send(testContext(t), rex, etf.Tuple{cNode.PID(), rpc}))
-					answer, err := cNode.Receive(testContext(t))
-					require.NoError(t, err)
+					answer := nextMessage(t, cNode)
 					if text == "fine fine" {
 						require.Equal(t, []error{nil, nil, nil}, errs)
 						require.Equal(t, "fine", result)
@@ -152,6 +152,7 @@ func TestPanicOrGoexitFailsOnlyTheCall(t *testing.T) {
 
 // If a message handler panics or calls runtime.Goexit, later messages and calls are still handled.
 func TestServiceContinuesAfterMessageHandlerFails(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	to := gen.ProcessID{Name: "work", Node: a.name}
 	for _, workers := range []int{1, 3} {
@@ -171,6 +172,7 @@ func TestServiceContinuesAfterMessageHandlerFails(t *testing.T) {
 
 // A failing OnStart hook makes Serve fail. A failing OnDrain hook doesn't interrupt running calls.
 func TestPanicOrGoexitInHookIsContained(t *testing.T) {
+	t.Parallel()
 	for _, what := range []fault{"panic", "exit"} {
 		a, b := twoNodes(t)
 		echo := func(_ context.Context, v any) (any, error) { return v, nil }
@@ -213,6 +215,7 @@ func (r *soldOut) Error() string {
 
 // Returning a typed nil pointer as an error is a common mistake.
 func TestTypedNilErrorIsReturnedAsError(t *testing.T) {
+	t.Parallel()
 	n := start(t, "a@127.0.0.1", freeport.Get())
 	fail := func(_ context.Context, _ int) (int, error) { return 3, (*soldOut)(nil) }
 	require.NoError(t, Serve(n, "stock", fail))

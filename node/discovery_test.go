@@ -67,6 +67,7 @@ func decision(t *testing.T, sub *events.Subscription, kind, name string) events.
 }
 
 func TestOnlyConnectionsOpenedByDiscoveryArePruned(t *testing.T) {
+	t.Parallel()
 	port, source := freeport.Get(), make(fakeStrategy)
 	for _, name := range []string{"b@127.0.0.1", "c@127.0.0.1", "d@127.0.0.1", "e@127.0.0.1"} {
 		n := start(t, name, port, func(c *Config) { c.MeshInterval = -1 })
@@ -108,6 +109,7 @@ func TestOnlyConnectionsOpenedByDiscoveryArePruned(t *testing.T) {
 
 // Reconfigure keeps the built-in "mesh" source, and closes a connection only if the new prune setting requires it.
 func TestReconfigureReplacesTopologiesOfRunningNode(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	one := make(fakeStrategy)
 	two := make(fakeStrategy)
@@ -142,6 +144,7 @@ func TestReconfigureReplacesTopologiesOfRunningNode(t *testing.T) {
 }
 
 func TestPruneKeepsInboundAndApplicationConnections(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	a, b := start(t, "a@127.0.0.1", port), start(t, "b@127.0.0.1", port)
 	require.NoError(t, a.Connect(testContext(t), "b@127.0.0.1"))
@@ -156,6 +159,7 @@ func TestPruneKeepsInboundAndApplicationConnections(t *testing.T) {
 // Discovery can supply a peer's address, so the node can reach peers that aren't registered with epmd. Connect uses that
 // address as well.
 func TestDialUsesAddressFromDiscovery(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	noEPMD := func(c *Config) { c.EPMD = epmd.None; c.MeshInterval = -1 }
 	b := start(t, "b@127.0.0.1", port, noEPMD)
@@ -183,6 +187,7 @@ func TestDialUsesAddressFromDiscovery(t *testing.T) {
 
 // Dials that hang must not delay reconnecting to a lost member, or connecting to nodes from other topologies.
 func TestUnresponsiveAddressesDoNotDelayOtherDials(t *testing.T) {
+	t.Parallel()
 	ln, err := net.Listen("tcp", "127.0.0.1:0") // never accepts, so handshakes hang
 	require.NoError(t, err)
 	defer ln.Close()
@@ -240,6 +245,7 @@ func TestStartWaitsForMembers(t *testing.T) {
 
 // Start succeeds when Config.Wait has elapsed, but fails when its context is done.
 func TestStartStopsWaitingForIncompleteCluster(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	wait := func(c *Config) { c.Wait, c.MinMembers = 10*time.Millisecond, 1 }
 	a := start(t, "a@127.0.0.1", port, wait)
@@ -255,6 +261,7 @@ func TestStartStopsWaitingForIncompleteCluster(t *testing.T) {
 
 // A hidden peer doesn't count even if the local node is also hidden.
 func TestHiddenNodesDoNotCountAsMembers(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	one := func(c *Config) { c.MinMembers = 1 }
 	hide := func(c *Config) { c.Hidden = true }
@@ -277,6 +284,7 @@ func TestHiddenNodesDoNotCountAsMembers(t *testing.T) {
 }
 
 func TestStrategyAndDialFailuresArePublished(t *testing.T) {
+	t.Parallel()
 	source := make(fakeStrategy)
 	a := start(t, "a@127.0.0.1", freeport.Get(), discovers(source, 0))
 	sub := a.Events().Subscribe(t.Context(), events.Discovery())
@@ -297,6 +305,7 @@ func TestStrategyAndDialFailuresArePublished(t *testing.T) {
 // Like an Erlang node, the peer rejects the second connection without revealing its own name. That must not count as a
 // failed dial.
 func TestNodeListedUnderTwoAddressesIsRecognized(t *testing.T) {
+	t.Parallel()
 	for alias, duplicates := range map[string]int32{"b@::1": 0, "b@127.0.0.2": 1} {
 		t.Run(alias, func(t *testing.T) {
 			port, source := freeport.Get(), make(fakeStrategy)

@@ -67,12 +67,12 @@ func TestDrainWaitsForReplyBeingEncoded(t *testing.T) {
 // If Drain times out while a reply is pending, the caller must not get noproc, which would mean that the call had no
 // effect.
 func TestInterruptedReplyIsReportedAsShutdown(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	box := mailbox(t, a, "box")
 	result := make(chan error, 1)
 	go func() { result <- b.Call(testContext(t), gen.ProcessID{Name: "box", Node: a.name}, 1, nil) }()
-	m, err := box.Receive(testContext(t))
-	require.NoError(t, err)
+	m := nextMessage(t, box)
 	e := slowValue{make(chan struct{}), make(chan struct{})}
 	replied := make(chan error, 1)
 	go func() { replied <- m.Body.(*Request).Reply(e) }()

@@ -78,6 +78,7 @@ func TestActorNodeMethodReturnsRuntime(t *testing.T) {
 }
 
 func TestFailedApplicationStopsItsMembers(t *testing.T) {
+	t.Parallel()
 	n := start(t, "a@127.0.0.1", freeport.Get())
 	mailbox(t, n, "taken")
 	name, err := n.Runtime().ApplicationLoad(&testApp{members: []gen.ApplicationMemberSpec{
@@ -100,6 +101,7 @@ func (s sourceLogger) Log(m gen.MessageLog) {
 func (sourceLogger) Terminate() {}
 
 func TestErgoReportsActorsOwnTypeName(t *testing.T) {
+	t.Parallel()
 	n := start(t, "a@127.0.0.1", freeport.Get())
 	logged := make(sourceLogger, 1)
 	require.NoError(t, n.Runtime().LoggerAdd("test", logged))
@@ -117,6 +119,7 @@ func TestErgoReportsActorsOwnTypeName(t *testing.T) {
 }
 
 func TestActorSeesTheRealPIDOfALocalCaller(t *testing.T) {
+	t.Parallel()
 	n := start(t, "a@127.0.0.1", freeport.Get())
 	box := mailbox(t, n, "")
 	pid := spawn(t, n, respondWith(func(a *responder, from gen.PID, _ gen.Ref) (any, error) {
@@ -130,6 +133,7 @@ func TestActorSeesTheRealPIDOfALocalCaller(t *testing.T) {
 }
 
 func TestReplyDoesNotOvertakeMessagesToALocalCaller(t *testing.T) {
+	t.Parallel()
 	n := start(t, "a@127.0.0.1", freeport.Get())
 	box := mailbox(t, n, "box")
 	name := gen.ProcessID{Name: "box", Node: n.name}
@@ -150,6 +154,7 @@ func TestReplyDoesNotOvertakeMessagesToALocalCaller(t *testing.T) {
 }
 
 func TestActorRespondsToALocalCaller(t *testing.T) {
+	t.Parallel()
 	n := start(t, "a@127.0.0.1", freeport.Get())
 	failure := errors.New("no")
 	for want, respond := range map[string]func(*responder, gen.PID, gen.Ref) error{
@@ -175,6 +180,7 @@ func TestActorRespondsToALocalCaller(t *testing.T) {
 }
 
 func TestActorsReceiveErgoSentinelErrors(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	target := externalPID(b, mailbox(t, b, "").PID())
 	nobody := gen.ProcessID{Name: "nobody", Node: b.name}
@@ -223,6 +229,7 @@ func (r *eventRecorder) HandleEvent(event gen.MessageEvent) error {
 }
 
 func TestRegistrarReportsNodes(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	a, b, c := start(t, "a@127.0.0.1", port), start(t, "b@127.0.0.1", port), start(t, "c@127.0.0.1", port)
 	require.NoError(t, a.Connect(testContext(t), b.Name()))
@@ -242,6 +249,7 @@ func TestRegistrarReportsNodes(t *testing.T) {
 }
 
 func TestStoppingTheRuntimeShutsDownTheNode(t *testing.T) {
+	t.Parallel()
 	for name, stop := range map[string]func(*testing.T, *Node){
 		"Stop":      func(_ *testing.T, n *Node) { n.Runtime().Stop() },
 		"StopForce": func(_ *testing.T, n *Node) { n.Runtime().StopForce() },

@@ -11,6 +11,7 @@ import (
 
 // Replacing subscribe must not affect the other built-in functions, such as unsubscribe.
 func TestExportCanReplaceOneBuiltInEventsFunction(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	require.NoError(t, b.Export("Elixir.Cluster.Events", "subscribe", func(gen.PID) gen.Atom { return "mine" }))
 	for function, want := range map[string]gen.Atom{"subscribe": "mine", "unsubscribe": "ok"} {
@@ -22,6 +23,7 @@ func TestExportCanReplaceOneBuiltInEventsFunction(t *testing.T) {
 
 // The event server's second name belongs to a forwarding process, which must exit when the server does.
 func TestMonitorOnAlternateNameFiresWhenEventServerExits(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	second := gen.ProcessID{Name: "cluster_events", Node: gen.Atom(b.Name())}
 	subscriber := mailbox(t, a, "")
@@ -33,7 +35,6 @@ func TestMonitorOnAlternateNameFiresWhenEventServerExits(t *testing.T) {
 	server, err := b.Runtime().ProcessPID("Elixir.Cluster.Events")
 	require.NoError(t, err)
 	require.NoError(t, b.Runtime().Kill(server))
-	m, err := subscriber.Receive(testContext(t))
-	require.NoError(t, err)
+	m := nextMessage(t, subscriber)
 	require.IsType(t, Down{}, m.Body)
 }

@@ -16,6 +16,7 @@ import (
 )
 
 func TestLinkToMissingProcessDeliversExit(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	x := mailbox(t, a, "")
 	here, there := mailbox(t, a, ""), mailbox(t, b, "")
@@ -32,8 +33,7 @@ func TestLinkToMissingProcessDeliversExit(t *testing.T) {
 	exit := func(other gen.PID, want error) {
 		t.Helper()
 		require.NoError(t, x.Link(testContext(t), other))
-		m, err := x.Receive(testContext(t))
-		require.NoError(t, err)
+		m := nextMessage(t, x)
 		require.Equal(t, other, m.Body.(Exit).From)
 		require.ErrorIs(t, m.Body.(Exit).Reason, want)
 	}
@@ -52,6 +52,7 @@ func TestLinkToMissingProcessDeliversExit(t *testing.T) {
 
 // Linked and monitoring processes must be notified even if the exit reason can't be encoded.
 func TestUnencodableExitReasonIsStillReported(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	x, y := mailbox(t, a, ""), mailbox(t, b, "y")
 	require.NoError(t, x.Link(testContext(t), pidSeenBy(a, y)))
@@ -60,8 +61,7 @@ func TestUnencodableExitReasonIsStillReported(t *testing.T) {
 	roundTrip(t, a, b)
 	y.CloseWith(&ExitReason{Term: math.NaN()})
 	for range 2 {
-		m, err := x.Receive(testContext(t))
-		require.NoError(t, err)
+		m := nextMessage(t, x)
 		switch body := m.Body.(type) {
 		case Exit:
 			require.ErrorContains(t, body.Reason, "finite")
@@ -74,6 +74,7 @@ func TestUnencodableExitReasonIsStillReported(t *testing.T) {
 }
 
 func TestUnencodableReplyIsReportedToCaller(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	y := mailbox(t, b, "y2")
 	served := make(chan error, 1)
@@ -94,6 +95,7 @@ func TestUnencodableReplyIsReportedToCaller(t *testing.T) {
 
 // Monitors, links and calls beyond the per-peer limit are refused at once and counted. Existing ones are not affected.
 func TestMonitorsLinksAndCallsAreLimitedPerPeer(t *testing.T) {
+	t.Parallel()
 	const limit = 20
 	a, b := twoNodes(t, func(c *Config) { c.maxRelations, c.MeshInterval = limit, -1 })
 	x, y := mailbox(t, a, ""), mailbox(t, b, "y")
@@ -106,12 +108,10 @@ func TestMonitorsLinksAndCallsAreLimitedPerPeer(t *testing.T) {
 	}
 	ref, err := x.Monitor(testContext(t), target)
 	require.NoError(t, err)
-	m, err := x.Receive(testContext(t))
-	require.NoError(t, err)
+	m := nextMessage(t, x)
 	require.Equal(t, Down{Ref: ref, Process: target, Reason: &ExitReason{Term: gen.Atom("system_limit")}}, m.Body)
 	require.NoError(t, x.Link(testContext(t), target))
-	m, err = x.Receive(testContext(t))
-	require.NoError(t, err)
+	m = nextMessage(t, x)
 	require.Equal(t, Exit{From: target, Reason: &ExitReason{Term: gen.Atom("system_limit")}}, m.Body)
 	require.ErrorContains(t, a.Call(testContext(t), target, 1, nil), "system_limit", "a call is a monitor too")
 	require.NoError(t, b.Export("m", "f", func() {}))
@@ -133,12 +133,12 @@ func TestMonitorsLinksAndCallsAreLimitedPerPeer(t *testing.T) {
 }
 
 func TestPendingCallsAreRemovedWhenCalleeExits(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	y := mailbox(t, b, "y")
 	failed := make(chan error, 1)
 	go func() { failed <- a.Call(testContext(t), gen.ProcessID{Name: "y", Node: gen.Atom(b.Name())}, 1, nil) }() // exits when y is closed
-	_, err := y.Receive(testContext(t))
-	require.NoError(t, err)
+	nextMessage(t, y)
 	y.CloseWith(&ExitReason{Term: gen.Atom("oops")})
 	require.ErrorContains(t, <-failed, "oops")
 	roundTrip(t, a, b)
@@ -170,13 +170,11 @@ func TestFullMailboxDropsMessages(t *testing.T) {
 		require.Equal(t, int64(i), m.Body)
 	}
 	for range 2 {
-		m, err := y.Receive(testContext(t))
-		require.NoError(t, err)
+		m := nextMessage(t, y)
 		require.Contains(t, []any{"node.Down", "node.Exit"}, fmt.Sprintf("%T", m.Body))
 	}
 	require.NoError(t, x.Send(t.Context(), y.PID(), gen.Atom("again")))
-	m, err := y.Receive(testContext(t))
-	require.NoError(t, err)
+	m := nextMessage(t, y)
 	require.Equal(t, gen.Atom("again"), m.Body)
 
 	large := etf.Tuple{make([]byte, 400<<10)}
@@ -187,8 +185,7 @@ func TestFullMailboxDropsMessages(t *testing.T) {
 		full := func() bool { return a.Stats().MailboxFull == uint64(more+1+dropped+1) }
 		require.Eventually(t, full, patience, time.Millisecond)
 		for range 2 {
-			_, err = y.Receive(testContext(t))
-			require.NoError(t, err)
+			nextMessage(t, y)
 		}
 	}
 }
@@ -206,6 +203,7 @@ func (a *busyActor) HandleMessage(gen.PID, any) error {
 }
 
 func TestCallToActorWithFullMailboxFailsAtOnce(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	busy := &busyActor{begun: make(chan struct{}, 2), proceed: make(chan struct{})}
 	defer close(busy.proceed)

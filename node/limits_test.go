@@ -14,6 +14,7 @@ import (
 )
 
 func TestOversizedMessageDoesNotCloseConnection(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t, func(c *Config) { c.MaxFrame = 1 << 20 })
 	require.NoError(t, Serve(a, "length", func(_ context.Context, data []byte) (int, error) { return len(data), nil }))
 	require.NoError(t, a.Export("m", "blob", func() []byte { return make([]byte, 3<<20) }))
@@ -33,8 +34,7 @@ func TestOversizedMessageDoesNotCloseConnection(t *testing.T) {
 	}
 	require.ErrorContains(t, b.RPC(testContext(t), a.Name(), "m", "blob", nil), "too large")
 	require.NoError(t, b.Send(testContext(t), gen.ProcessID{Name: "box", Node: a.name}, deep))
-	m, err := box.Receive(testContext(t))
-	require.NoError(t, err)
+	m := nextMessage(t, box)
 	require.Equal(t, deep, m.Body)
 
 	var length int
@@ -57,6 +57,7 @@ func TestMaxFrameShrinksWithMemoryLimit(t *testing.T) {
 }
 
 func TestStreamsAreRefusedWhileUnreadItemsExceedLimit(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t, func(c *Config) { c.maxUnread = 1 << 20 })
 	require.NoError(t, ServeMethods(a, "images", Methods{"all": func() iter.Seq[[]byte] {
 		return func(yield func([]byte) bool) {

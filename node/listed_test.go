@@ -14,6 +14,7 @@ import (
 // A strategy may list a node under an IP address that differs from the host in its real name. This also applies to the
 // local node.
 func TestNodeListedByAddressIsConnectedByItsRealName(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	b := start(t, "b@127.0.0.1", port)
 	list := strategy.Func(func(ctx context.Context, out chan<- strategy.Set) error {
@@ -47,6 +48,7 @@ func TestNodeListedByAddressIsConnectedByItsRealName(t *testing.T) {
 
 // The strategy knows only the node's host and port.
 func TestNodeListedByPortIsConnectedByItsRealName(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	b := start(t, "shop-1@127.0.0.1", port)
 	node := strategy.Node{Name: "unknown@127.0.0.1", Address: b.Addr().String(), Basename: "shop-*"}
@@ -62,6 +64,7 @@ func TestNodeListedByPortIsConnectedByItsRealName(t *testing.T) {
 
 // The strategy knows only the nodes' IP addresses.
 func TestShortNameNodesListedByAddressAreConnected(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	local := func(cfg *Config) { cfg.Listen = "127.0.0.1:0" }
 	short, long := start(t, "b@two", port, local), start(t, "c@10.0.0.3", port, local)

@@ -32,6 +32,7 @@ func (p *pausingConn) Write(b []byte) (int, error) {
 }
 
 func TestSilentConnectionsDoNotEvictActiveHandshake(t *testing.T) {
+	t.Parallel()
 	const limit = 4
 	n := start(t, "a@127.0.0.1", freeport.Get(), func(c *Config) { c.MaxHandshakes, c.Cookie = limit, "secret" })
 	flood := func() {
@@ -64,6 +65,7 @@ func TestListenErrorsExplainTheCause(t *testing.T) {
 
 // The test also checks that Start fails if it can't connect to the node that assigns the name.
 func TestNodeGetsItsNameFromPeerIfNamedByIsSet(t *testing.T) {
+	t.Parallel()
 	a := start(t, "a@127.0.0.1", freeport.Get())
 	cfg := Config{NamedBy: a.Name(), Cookie: "secret", EPMDPort: a.cfg.EPMDPort}
 	b, err := Start(t.Context(), cfg)
@@ -93,6 +95,7 @@ func TestNodeGetsItsNameFromPeerIfNamedByIsSet(t *testing.T) {
 // A name that a peer has assigned is reused after its node exits. Only subscribers with the Visitors option receive events
 // about such nodes.
 func TestDynamicNamesAreReusedAndHiddenFromSubscribers(t *testing.T) {
+	t.Parallel()
 	a := start(t, "a@127.0.0.1", freeport.Get())
 	members := a.Events().Subscribe(t.Context())
 	visitors := a.Events().Subscribe(t.Context(), events.Visitors())

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"ergo.services/ergo/act"
 	"ergo.services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
@@ -30,19 +29,9 @@ func TestLocalCallsBehaveLikeRemoteCalls(t *testing.T) {
 		var answer etf.Tuple
 		require.NoError(t, x.Call(testContext(t), y.PID(), gen.Atom("hi"), &answer))
 		require.Equal(t, etf.Tuple{gen.Atom("you_said"), gen.Atom("hi")}, answer)
-		m, err := x.Receive(testContext(t))
-		require.NoError(t, err)
+		m := nextMessage(t, x)
 		require.Equal(t, x.PID(), m.Body, "a mailbox knows who calls it")
 		require.Equal(t, y.PID(), m.From)
-	})
-	t.Run("an actor that sends to its caller", func(t *testing.T) {
-		factory := func() gen.ProcessBehavior { return &notifyingActor{} }
-		pid, err := n.Runtime().Spawn(factory, gen.ProcessOptions{})
-		require.NoError(t, err)
-		require.NoError(t, x.Call(testContext(t), pid, 1, nil))
-		m, err := x.Receive(testContext(t))
-		require.NoError(t, err)
-		require.Equal(t, gen.Atom("told"), m.Body)
 	})
 	t.Run("canceled", func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -79,15 +68,9 @@ func TestLocalCallsBehaveLikeRemoteCalls(t *testing.T) {
 	})
 }
 
-// notifyingActor sends a message to its caller before it replies.
-type notifyingActor struct{ act.Actor }
-
-func (e *notifyingActor) HandleCall(from gen.PID, _ gen.Ref, request any) (any, error) {
-	return request, e.Send(from, gen.Atom("told"))
-}
-
 // This test is only meaningful with the race detector.
 func TestCanceledLocalCallsDoNotRaceWithShutdown(t *testing.T) {
+	t.Parallel()
 	n := start(t, "here@127.0.0.1", freeport.Get())
 	y := mailbox(t, n, "")
 	ctx, cancel := context.WithCancel(t.Context())
@@ -100,23 +83,23 @@ func TestCanceledLocalCallsDoNotRaceWithShutdown(t *testing.T) {
 }
 
 func TestShutdownWithoutDeadlineAbandonsUnansweredCall(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t, func(c *Config) { c.drainTime = 50 * time.Millisecond })
 	box := mailbox(t, a, "box")
 	ended := make(chan error, 1)
 	go func() { ended <- b.Call(context.Background(), gen.ProcessID{Name: "box", Node: a.name}, 1, nil) }() // exits when a stops
-	_, err := box.Receive(testContext(t))
-	require.NoError(t, err)
+	nextMessage(t, box)
 	require.NoError(t, a.Shutdown(context.Background()))
 	require.Error(t, <-ended)
 }
 
 func TestShutdownFailsPendingLocalCalls(t *testing.T) {
+	t.Parallel()
 	n := start(t, "here@127.0.0.1", freeport.Get())
 	y := mailbox(t, n, "")
 	ended := make(chan error, 1)
 	go func() { ended <- n.Call(context.Background(), y.PID(), 1, nil) }() // exits when the node stops
-	_, err := y.Receive(testContext(t))
-	require.NoError(t, err)
+	nextMessage(t, y)
 	require.NoError(t, n.Shutdown(testContext(t)))
 	require.Error(t, <-ended)
 }

@@ -68,6 +68,7 @@ func (s stock) methods() node.Methods {
 }
 
 func TestServeMethodsDispatchesAndValidatesCalls(t *testing.T) {
+	t.Parallel()
 	n, elixir := nodetest.Pair(t)
 	require.NoError(t, node.ServeMethods(n, "stock", stock{}.methods()))
 	for _, c := range []struct{ request, reply string }{
@@ -116,6 +117,7 @@ func TestServeMethodsDispatchesAndValidatesCalls(t *testing.T) {
 }
 
 func TestCastsGoToMethodsAndPlainMessagesToOnMessage(t *testing.T) {
+	t.Parallel()
 	messages := make(chan string, 1)
 	casts := make(chan string, 1)
 	var log bytes.Buffer // safe without a lock, because it is read only after the shutdown
@@ -137,6 +139,7 @@ func TestCastsGoToMethodsAndPlainMessagesToOnMessage(t *testing.T) {
 }
 
 func TestMessagesAreDroppedWithoutOnMessage(t *testing.T) {
+	t.Parallel()
 	n, elixir := nodetest.Pair(t)
 	casts := make(chan string, 1)
 	require.NoError(t, node.ServeMethods(n, "stock", stock{casts}.methods()))
@@ -181,6 +184,7 @@ func TestServeMethodsRejectsInvalidDefinitions(t *testing.T) {
 }
 
 func TestMiddlewareSeesFunctionNamesAndArguments(t *testing.T) {
+	t.Parallel()
 	type seen struct {
 		name    string
 		request any
@@ -228,6 +232,7 @@ func TestMiddlewareSeesFunctionNamesAndArguments(t *testing.T) {
 }
 
 func TestServiceDescribesItsFunctions(t *testing.T) {
+	t.Parallel()
 	n := nodetest.Start(t)
 	require.NoError(t, node.ServeMethods(n, "stock", stock{}.methods()))
 	require.NoError(t, node.Serve(n, "length", func(_ context.Context, s string) (int, error) { return len(s), nil }))

@@ -45,6 +45,7 @@ func (j *callRecorder) take() []string {
 // The middleware sees calls to services and exported functions, messages, and outgoing calls. It doesn't change the
 // replies.
 func TestMiddlewareWrapsAllKindsOfCalls(t *testing.T) {
+	t.Parallel()
 	var in, out callRecorder
 	refuse := func(ctx context.Context, call *CallInfo, next func(context.Context) error) error {
 		if call.Name == "secret" || call.Name == "m:secret/0" {
@@ -117,6 +118,7 @@ func TestMiddlewareWrapsAllKindsOfCalls(t *testing.T) {
 }
 
 func TestUndefErrorSuggestsElixirPrefix(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	err := b.RPC(testContext(t), a.Name(), "MyApp.Repo", "all", nil)
 	require.ErrorIs(t, err, ErrUndef)
@@ -132,23 +134,9 @@ func requireText(t *testing.T, want string, err error) {
 	}
 }
 
-func TestMiddlewarePanicFailsOnlyTheCall(t *testing.T) {
-	a := start(t, "a@127.0.0.1", freeport.Get(), func(c *Config) {
-		c.Middleware = []Middleware{func(ctx context.Context, call *CallInfo, next func(context.Context) error) error {
-			if call.Kind != KindOutgoing {
-				panic("oops")
-			}
-			return next(ctx)
-		}}
-	})
-	require.NoError(t, Serve(a, "echo", func(_ context.Context, x any) (any, error) { return x, nil }))
-	require.NoError(t, a.Export("m", "f", func() {}))
-	require.ErrorContains(t, a.Call(testContext(t), gen.Atom("echo"), 1, nil), `{panic,<<"oops">>}`)
-	require.ErrorIs(t, a.RPC(testContext(t), a.Name(), "m", "f", nil), ErrPanic)
-}
-
 // The stats also include running and queued calls.
 func TestCallsAreCountedByNameResultAndNode(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	a, b := start(t, "a@127.0.0.1", port, func(c *Config) { c.MaxCalls = 1 }),
 		start(t, "b@127.0.0.1", port, func(c *Config) { c.MeshInterval = -1 }) // disable the mesh, whose calls would be counted

@@ -136,6 +136,7 @@ func receive[T any](t *testing.T, from <-chan T) T {
 }
 
 func TestConnectAndDisconnectPublishEvents(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	a, b := start(t, "a@127.0.0.1", port), start(t, "b@127.0.0.1", port)
 	subA, subB := a.Events().Subscribe(t.Context()), b.Events().Subscribe(t.Context())
@@ -167,6 +168,7 @@ func TestConnectAndDisconnectPublishEvents(t *testing.T) {
 }
 
 func TestSimultaneousDialsProduceOneConnection(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t, func(c *Config) { c.MeshInterval = -1 }) // keep the mesh from dialing
 	sub := a.Events().Subscribe(t.Context())
 	for round := range 100 {
@@ -186,6 +188,7 @@ func TestSimultaneousDialsProduceOneConnection(t *testing.T) {
 }
 
 func TestPeersSeeHiddenNodeAsHidden(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	a := start(t, "a@127.0.0.1", port, func(c *Config) { c.Hidden = true })
 	b := start(t, "b@127.0.0.1", port)
@@ -196,6 +199,7 @@ func TestPeersSeeHiddenNodeAsHidden(t *testing.T) {
 }
 
 func TestConnectErrorReportsFailedStage(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	a := start(t, "a@127.0.0.1", port)
 	start(t, "other@127.0.0.1", port, func(c *Config) { c.Cookie = "another" })
@@ -229,6 +233,7 @@ func TestConnectErrorReportsFailedStage(t *testing.T) {
 
 // Messages to a process that doesn't exist are counted separately from messages that are dropped because a mailbox is full.
 func TestUndeliveredMessagesAreCounted(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	a, b := start(t, "a@127.0.0.1", port), start(t, "b@127.0.0.1", port)
 	stuck := make(chan any)
@@ -252,6 +257,7 @@ func TestUndeliveredMessagesAreCounted(t *testing.T) {
 }
 
 func TestStartFailsIfNameIsTaken(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	start(t, "a@127.0.0.1", port)
 	_, err := Start(t.Context(), Config{Name: "a@127.0.0.1", Cookie: "secret", EPMDPort: port})
@@ -260,6 +266,7 @@ func TestStartFailsIfNameIsTaken(t *testing.T) {
 
 // No message may be lost or reordered while the connection is being established.
 func TestConcurrentSendersShareOneDial(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	a, b := start(t, "a@127.0.0.1", port), start(t, "b@127.0.0.1", port)
 	_, got := record(t, b, "sink")
@@ -285,6 +292,7 @@ func TestConcurrentSendersShareOneDial(t *testing.T) {
 }
 
 func TestActorCallsRemoteProcess(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	a, b := start(t, "a@127.0.0.1", port), start(t, "b@127.0.0.1", port)
 	pid, _ := record(t, b, "server")
@@ -310,6 +318,7 @@ func TestActorCallsRemoteProcess(t *testing.T) {
 }
 
 func TestActorMonitorsRemoteNode(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	a := start(t, "a@127.0.0.1", port)
 	b, err := Start(t.Context(), Config{Name: "b@127.0.0.1", Cookie: "secret", EPMDPort: port})
@@ -330,6 +339,7 @@ func TestActorMonitorsRemoteNode(t *testing.T) {
 }
 
 func TestActorMonitorsRemoteProcess(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	a, b := start(t, "a@127.0.0.1", port), start(t, "b@127.0.0.1", port)
 	local, _ := record(t, b, "watched")
@@ -351,6 +361,7 @@ func TestActorMonitorsRemoteProcess(t *testing.T) {
 }
 
 func TestAnotherNodeTakesOverEmbeddedEPMD(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	first, err := Start(t.Context(), Config{Name: "a@127.0.0.1", Cookie: "secret", EPMDPort: port})
 	require.NoError(t, err)
@@ -361,6 +372,7 @@ func TestAnotherNodeTakesOverEmbeddedEPMD(t *testing.T) {
 }
 
 func TestConcurrentShutdownCallsStopTheNode(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	a := start(t, "a@127.0.0.1", port)
 	b := start(t, "b@127.0.0.1", port)
@@ -430,6 +442,7 @@ func TestEmptyConfigUsesDefaultNameAndHomeCookie(t *testing.T) {
 }
 
 func TestListenUsesFirstFreePortInRange(t *testing.T) {
+	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer taken.Close()
@@ -483,6 +496,7 @@ func (h waitingHandler) Handle(_ context.Context, r slog.Record) error {
 // Node.Nodes includes a peer from its NodeUp event until its NodeDown event. A new subscriber therefore receives a NodeUp
 // for each of those peers before Synced.
 func TestNodeListIsConsistentWithEvents(t *testing.T) {
+	t.Parallel()
 	for message, listed := range map[string]struct{ before, after int }{
 		"node up":   {0, 1}, // each message is logged just before its event is published
 		"node down": {1, 0},
@@ -514,6 +528,7 @@ func TestNodeListIsConsistentWithEvents(t *testing.T) {
 }
 
 func TestMessagesMayArriveWhileMailboxStarts(t *testing.T) {
+	t.Parallel()
 	n := start(t, "a@127.0.0.1", freeport.Get())
 	var opening atomic.Value
 	opening.Store(gen.Atom("box0"))
@@ -529,8 +544,7 @@ func TestMessagesMayArriveWhileMailboxStarts(t *testing.T) {
 		opening.Store(gen.Atom(name))
 		box, err := n.Mailbox(name)
 		require.NoError(t, err)
-		_, err = box.Receive(testContext(t))
-		require.NoError(t, err)
+		nextMessage(t, box)
 		box.Close()
 	}
 	cancel()

@@ -35,6 +35,7 @@ func TestPermissionsMatchNodesAndFunctions(t *testing.T) {
 }
 
 func TestPermissionRestrictsTheServiceItNames(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	shop := start(t, "shop@127.0.0.1", port, func(cfg *Config) {
 		cfg.Permissions = []Permission{
@@ -80,6 +81,7 @@ func TestPermissionRestrictsTheServiceItNames(t *testing.T) {
 
 // A pattern is an error only if it is a small typo away from a function that no permission covers.
 func TestCheckPermissionsReportsMisspelledPatterns(t *testing.T) {
+	t.Parallel()
 	var log syncLog
 	n := start(t, "shop@127.0.0.1", freeport.Get(), func(cfg *Config) {
 		cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))

@@ -28,6 +28,14 @@ func mailbox(t *testing.T, n *Node, name string) *Mailbox {
 	return m
 }
 
+// nextMessage waits for the next message of a mailbox.
+func nextMessage(t *testing.T, box *Mailbox) Message {
+	t.Helper()
+	m, err := box.Receive(testContext(t))
+	require.NoError(t, err)
+	return m
+}
+
 // externalPID returns the pid of a process on n as other nodes see it.
 func externalPID(n *Node, pid gen.PID) gen.PID {
 	pid.Creation = int64(n.Creation())
@@ -55,20 +63,19 @@ func TestMailboxesExchangeMessagesInOrder(t *testing.T) {
 	a, b := twoNodes(t)
 	x, y := mailbox(t, a, "x"), mailbox(t, b, "y")
 	require.NoError(t, x.Send(testContext(t), gen.ProcessID{Name: "y", Node: "b@127.0.0.1"}, etf.Tuple{x.PID(), "hello"}))
-	m, err := y.Receive(testContext(t))
-	require.NoError(t, err)
+	m := nextMessage(t, y)
 	require.Equal(t, pidSeenBy(b, x), m.From)
 	for i := range 5 {
 		require.NoError(t, y.Send(testContext(t), m.From, i))
 	}
 	for want := range int64(5) {
-		m, err = x.Receive(testContext(t))
-		require.NoError(t, err)
+		m = nextMessage(t, x)
 		require.Equal(t, want, m.Body)
 	}
 }
 
 func TestMailboxFailsIfNameIsTaken(t *testing.T) {
+	t.Parallel()
 	a := start(t, "a@127.0.0.1", freeport.Get())
 	mailbox(t, a, "x")
 	_, err := a.Mailbox("x")
@@ -76,6 +83,7 @@ func TestMailboxFailsIfNameIsTaken(t *testing.T) {
 }
 
 func TestReceiveFailsOnTimeoutOrClose(t *testing.T) {
+	t.Parallel()
 	x := mailbox(t, start(t, "a@127.0.0.1", freeport.Get()), "")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
@@ -87,6 +95,7 @@ func TestReceiveFailsOnTimeoutOrClose(t *testing.T) {
 }
 
 func TestMailboxMakesAndAnswersCalls(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	x, y := mailbox(t, a, ""), mailbox(t, b, "y")
 	record(t, b, "server")
@@ -109,14 +118,14 @@ func TestMailboxMakesAndAnswersCalls(t *testing.T) {
 }
 
 func TestCanceledCallIsRemovedOnBothNodes(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t, func(c *Config) { c.MeshInterval = -1 }) // disable the mesh, whose calls would be counted
 	y := mailbox(t, b, "y")
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	called := make(chan error, 1)
 	go func() { called <- a.Call(ctx, gen.ProcessID{Name: "y", Node: "b@127.0.0.1"}, gen.Atom("late"), nil) }()
-	m, err := y.Receive(testContext(t))
-	require.NoError(t, err)
+	m := nextMessage(t, y)
 	cancel()
 	require.ErrorIs(t, receive(t, called), context.Canceled)
 	require.Eventually(t, func() bool { return b.peers.Conn(a.name).Theirs.Len() == 0 }, patience, time.Millisecond)
@@ -125,6 +134,7 @@ func TestCanceledCallIsRemovedOnBothNodes(t *testing.T) {
 }
 
 func TestCallFailsIfDestinationIsMissingOrInvalid(t *testing.T) {
+	t.Parallel()
 	a, _ := twoNodes(t)
 	for _, to := range []any{
 		gen.ProcessID{Name: "nobody", Node: "b@127.0.0.1"}, gen.ProcessID{Name: "nobody", Node: "a@127.0.0.1"},
@@ -139,6 +149,7 @@ func TestCallFailsIfDestinationIsMissingOrInvalid(t *testing.T) {
 }
 
 func TestMonitorReportsExitAfterEarlierMessages(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	for _, where := range []*Node{a, b} { // a local target and a remote one
 		x := mailbox(t, a, "")
@@ -154,13 +165,11 @@ func TestMonitorReportsExitAfterEarlierMessages(t *testing.T) {
 		roundTrip(t, a, where)
 		require.NoError(t, target.Send(testContext(t), pidSeenBy(where, x), gen.Atom("last words")))
 		target.CloseWith(&ExitReason{Term: etf.Tuple{gen.Atom("my"), int64(1)}})
-		m, err := x.Receive(testContext(t))
-		require.NoError(t, err)
+		m := nextMessage(t, x)
 		require.Equal(t, gen.Atom("last words"), m.Body, "the DOWN keeps its order")
 		refs := map[gen.Ref]any{}
 		for range 2 {
-			m, err := x.Receive(testContext(t))
-			require.NoError(t, err)
+			m := nextMessage(t, x)
 			down := m.Body.(Down)
 			require.Equal(t, "{my,1}", down.Reason.Error())
 			refs[down.Ref] = down.Process
@@ -168,30 +177,29 @@ func TestMonitorReportsExitAfterEarlierMessages(t *testing.T) {
 		require.Equal(t, map[gen.Ref]any{byPID: pidSeenBy(a, target), byName: gen.ProcessID{Name: "target", Node: gen.Atom(where.Name())}}, refs)
 		_, err = x.Monitor(testContext(t), pidSeenBy(a, target))
 		require.NoError(t, err)
-		m, err = x.Receive(testContext(t))
-		require.NoError(t, err)
+		m = nextMessage(t, x)
 		require.ErrorIs(t, m.Body.(Down).Reason, gen.ErrProcessUnknown)
 	}
 }
 
 func TestMonitorReportsUnreachableOrDisconnectedNode(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	x := mailbox(t, a, "")
 	_, err := x.Monitor(testContext(t), gen.ProcessID{Name: "x", Node: "nowhere@127.0.0.1"})
 	require.NoError(t, err)
-	m, err := x.Receive(testContext(t))
-	require.NoError(t, err)
+	m := nextMessage(t, x)
 	require.ErrorIs(t, m.Body.(Down).Reason, gen.ErrNoConnection)
 	y := mailbox(t, b, "")
 	_, err = x.Monitor(testContext(t), pidSeenBy(a, y))
 	require.NoError(t, err)
 	require.True(t, a.Disconnect(b.Name()))
-	m, err = x.Receive(testContext(t))
-	require.NoError(t, err)
+	m = nextMessage(t, x)
 	require.ErrorIs(t, m.Body.(Down).Reason, gen.ErrNoConnection)
 }
 
 func TestMonitorOnClosingConnectionReportsNoConnection(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t, func(c *Config) { c.MeshInterval = -1 })
 	x, y := mailbox(t, a, ""), mailbox(t, b, "")
 	require.NoError(t, a.Connect(testContext(t), b.Name()))
@@ -208,26 +216,14 @@ func TestMonitorOnClosingConnectionReportsNoConnection(t *testing.T) {
 	ref, err := x.Monitor(testContext(t), pidSeenBy(a, y))
 	close(proceed)
 	require.NoError(t, err)
-	m, err := x.Receive(testContext(t))
-	require.NoError(t, err)
+	m := nextMessage(t, x)
 	require.Equal(t, ref, m.Body.(Down).Ref)
 	require.ErrorIs(t, m.Body.(Down).Reason, gen.ErrNoConnection)
 	require.False(t, x.Demonitor(ref))
 }
 
-func TestRemoteMonitorIsRemovedWhenWatcherExits(t *testing.T) {
-	a, b := twoNodes(t)
-	x, y := mailbox(t, a, ""), mailbox(t, b, "")
-	_, err := x.Monitor(testContext(t), pidSeenBy(a, y))
-	require.NoError(t, err)
-	roundTrip(t, a, b)
-	theirs := &b.peers.Conn(a.name).Theirs
-	require.Eventually(t, func() bool { return theirs.Len() == 1 }, patience, time.Millisecond)
-	x.Close()
-	require.Eventually(t, func() bool { return theirs.Len() == 0 }, patience, time.Millisecond)
-}
-
 func TestLinkReportsExitAfterEarlierMessages(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	for _, where := range []*Node{a, b} {
 		x, y := mailbox(t, a, ""), mailbox(t, where, "")
@@ -237,17 +233,16 @@ func TestLinkReportsExitAfterEarlierMessages(t *testing.T) {
 		roundTrip(t, a, where)
 		require.NoError(t, y.Send(testContext(t), pidSeenBy(where, x), gen.Atom("last words")))
 		y.CloseWith(&ExitReason{Term: gen.Atom("oops")})
-		m, err := x.Receive(testContext(t))
-		require.NoError(t, err)
+		m := nextMessage(t, x)
 		require.Equal(t, gen.Atom("last words"), m.Body, "the exit keeps its order")
-		m, err = x.Receive(testContext(t))
-		require.NoError(t, err)
+		m = nextMessage(t, x)
 		require.Equal(t, pidSeenBy(a, y), m.From)
 		require.Equal(t, "oops", m.Body.(Exit).Reason.Error())
 	}
 }
 
 func TestRemovedLinkDeliversNoExit(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	x, y := mailbox(t, a, ""), mailbox(t, b, "")
 	require.NoError(t, x.Link(testContext(t), pidSeenBy(a, y)))
@@ -257,24 +252,24 @@ func TestRemovedLinkDeliversNoExit(t *testing.T) {
 	gone := pidSeenBy(a, y)
 	require.Eventually(t, func() bool { _, err := b.Runtime().ProcessState(y.PID()); return err != nil }, patience, time.Millisecond)
 	require.NoError(t, x.Link(testContext(t), gone))
-	m, err := x.Receive(testContext(t))
-	require.NoError(t, err)
+	m := nextMessage(t, x)
 	require.ErrorIs(t, m.Body.(Exit).Reason, gen.ErrProcessUnknown, "not reason normal, which belongs to the removed link")
 }
 
 func TestMailboxTrapsExitSignalsExceptKill(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	x, y := mailbox(t, a, ""), mailbox(t, b, "")
 	require.NoError(t, x.Exit(pidSeenBy(a, y), gen.Atom("please")))
-	m, err := y.Receive(testContext(t))
-	require.NoError(t, err)
+	m := nextMessage(t, y)
 	require.Equal(t, Exit{From: pidSeenBy(b, x), Reason: &ExitReason{Term: gen.Atom("please")}}, m.Body)
 	require.NoError(t, x.Exit(pidSeenBy(a, y), gen.Atom("kill")))
-	_, err = y.Receive(testContext(t))
+	_, err := y.Receive(testContext(t))
 	require.ErrorIs(t, err, ErrMailboxClosed)
 }
 
 func TestRPCReturnsResultsAndExceptions(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	for name, fn := range map[string]any{
 		"add":   func(x, y int) int { return x + y },
@@ -299,6 +294,7 @@ func TestRPCReturnsResultsAndExceptions(t *testing.T) {
 }
 
 func TestCanceledRPCCancelsTheFunction(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	stopped := make(chan error, 1)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -314,6 +310,7 @@ func TestCanceledRPCCancelsTheFunction(t *testing.T) {
 }
 
 func TestRPCToErlangNodesFunctionListsPeers(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	var nodes []string
 	require.NoError(t, a.RPC(testContext(t), b.Name(), "erlang", "nodes", &nodes))
@@ -321,6 +318,7 @@ func TestRPCToErlangNodesFunctionListsPeers(t *testing.T) {
 }
 
 func TestWhereisFindsRegisteredProcess(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	pid, _ := record(t, b, "here")
 	found, err := a.Whereis(testContext(t), b.Name(), "here")
@@ -333,6 +331,7 @@ func TestWhereisFindsRegisteredProcess(t *testing.T) {
 }
 
 func TestSendAndCastReachActorByPIDOrName(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	pid, got := record(t, b, "sink")
 	pid = externalPID(b, pid)

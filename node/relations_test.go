@@ -15,6 +15,7 @@ import (
 // A link or monitor to a process that has exited must fire even while the notifications for its earlier monitors are
 // pending.
 func TestLinkOrMonitorToExitedProcessFiresAtOnce(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	x := mailbox(t, a, "")
 	y := mailbox(t, b, "")
@@ -33,28 +34,25 @@ func TestLinkOrMonitorToExitedProcessFiresAtOnce(t *testing.T) {
 
 	gone := pidSeenBy(a, y)
 	require.NoError(t, x.Link(testContext(t), gone))
-	m, err := x.Receive(testContext(t))
-	require.NoError(t, err)
+	m := nextMessage(t, x)
 	require.Equal(t, gone, m.From)
 	require.ErrorIs(t, m.Body.(Exit).Reason, gen.ErrProcessUnknown)
 	ref, err := x.Monitor(testContext(t), gone)
 	require.NoError(t, err)
-	m, err = x.Receive(testContext(t))
-	require.NoError(t, err)
+	m = nextMessage(t, x)
 	require.Equal(t, ref, m.Body.(Down).Ref)
 	require.ErrorIs(t, m.Body.(Down).Reason, gen.ErrProcessUnknown)
 
 	free()
-	_, err = earlier.Receive(testContext(t))
-	require.NoError(t, err)
+	nextMessage(t, earlier)
 	roundTrip(t, a, b)
 	require.NoError(t, x.Send(testContext(t), x.PID(), gen.Atom("nothing more")))
-	m, err = x.Receive(testContext(t))
-	require.NoError(t, err)
+	m = nextMessage(t, x)
 	require.Equal(t, gen.Atom("nothing more"), m.Body)
 }
 
 func TestLinkToExitingProcessDeliversOneExit(t *testing.T) {
+	t.Parallel()
 	n := start(t, "a@127.0.0.1", freeport.Get())
 	var linkers [8]*Mailbox
 	for i := range linkers {
@@ -79,8 +77,7 @@ func TestLinkToExitingProcessDeliversOneExit(t *testing.T) {
 	}
 	for _, x := range linkers {
 		require.NoError(t, x.Send(testContext(t), x.PID(), gen.Atom("nothing more")))
-		m, err := x.Receive(testContext(t))
-		require.NoError(t, err)
+		m := nextMessage(t, x)
 		require.Equal(t, gen.Atom("nothing more"), m.Body)
 	}
 }
@@ -101,14 +98,14 @@ func TestLocalLinksFollowErlangRules(t *testing.T) {
 	y.Close()
 	require.Equal(t, gen.MessageExitPID{PID: y.PID(), Reason: gen.TerminateReasonNormal}, receive(t, got))
 	require.NoError(t, n.Exit(z.PID(), actor, gen.Atom("oops")))
-	m, err := z.Receive(testContext(t))
-	require.NoError(t, err)
+	m := nextMessage(t, z)
 	require.Equal(t, actor, m.From)
 	require.Equal(t, "oops", m.Body.(Exit).Reason.Error())
 }
 
 // The monitored process may be local or remote.
 func TestMonitorsAreRemovedOnBothSidesWhenWatcherExits(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	for _, where := range []*Node{a, b} {
 		target := pidSeenBy(a, mailbox(t, where, ""))

@@ -49,6 +49,7 @@ func TestSingleWorkerStaysExclusiveAcrossRestart(t *testing.T) {
 }
 
 func TestServiceRestartsIfKilledBeforeServeReturns(t *testing.T) {
+	t.Parallel()
 	n, elixir := nodetest.Pair(t)
 	pids := make(chan gen.PID, 2)
 	require.NoError(t,

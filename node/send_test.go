@@ -30,6 +30,7 @@ func nodeWithSilentPeers(t *testing.T) *Node {
 }
 
 func TestSignalsQueuedWhileDialingAreCounted(t *testing.T) {
+	t.Parallel()
 	a := nodeWithSilentPeers(t)
 	for range 3 {
 		require.NoError(t, a.Send(testContext(t), gen.ProcessID{Name: "x", Node: "b@127.0.0.1"}, gen.Atom("hello")))
@@ -40,6 +41,7 @@ func TestSignalsQueuedWhileDialingAreCounted(t *testing.T) {
 
 // Only the first dropped message is logged. Logging resumes once the peer has been connected again.
 func TestMessagesToUnreachableNodeAreCountedAndLogged(t *testing.T) {
+	t.Parallel()
 	var log syncLog
 	port := freeport.Get()
 	a := start(t, "a@127.0.0.1", port, func(c *Config) {
@@ -74,6 +76,7 @@ func TestMessagesToUnreachableNodeAreCountedAndLogged(t *testing.T) {
 }
 
 func TestSendLimitAppliesWhileDialing(t *testing.T) {
+	t.Parallel()
 	a := nodeWithSilentPeers(t)
 	const size, limit = 64 << 10, 1 << 20
 	send := func(ctx context.Context) error {
@@ -97,6 +100,7 @@ func (m barrierValue) MarshalETF() (any, error) {
 }
 
 func TestSendLimitHoldsForConcurrentSenders(t *testing.T) {
+	t.Parallel()
 	a := nodeWithSilentPeers(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	var encoding, senders sync.WaitGroup
@@ -114,25 +118,25 @@ func TestSendLimitHoldsForConcurrentSenders(t *testing.T) {
 
 // Reusing the buffer must be safe even while the peer is being dialed.
 func TestSenderMayReuseItsBuffer(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	box := mailbox(t, b, "box")
 	for range 2 { // the first round sends while dialing, and the second over the established connection
 		buffer := []byte("first")
 		require.NoError(t, a.Send(testContext(t), gen.ProcessID{Name: "box", Node: b.name}, buffer))
 		copy(buffer, "XXXXX")
-		m, err := box.Receive(testContext(t))
-		require.NoError(t, err)
+		m := nextMessage(t, box)
 		require.Equal(t, []byte("first"), m.Body)
 	}
 	buffer := []byte("first")
 	require.NoError(t, b.Send(testContext(t), gen.Atom("box"), buffer))
 	copy(buffer, "XXXXX")
-	m, err := box.Receive(testContext(t))
-	require.NoError(t, err)
+	m := nextMessage(t, box)
 	require.Equal(t, []byte("first"), m.Body)
 }
 
 func TestSendWithCanceledContextSendsNothing(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	box := mailbox(t, b, "box")
 	to := gen.ProcessID{Name: "box", Node: b.name}
@@ -141,12 +145,12 @@ func TestSendWithCanceledContextSendsNothing(t *testing.T) {
 	cancel()
 	require.ErrorIs(t, a.Send(ctx, to, gen.Atom("late")), context.Canceled)
 	require.NoError(t, a.Send(testContext(t), to, gen.Atom("in time")))
-	m, err := box.Receive(testContext(t))
-	require.NoError(t, err)
+	m := nextMessage(t, box)
 	require.Equal(t, gen.Atom("in time"), m.Body)
 }
 
 func TestMailboxReceivesSameTermsFromLocalAndRemoteSenders(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	box := mailbox(t, a, "box")
 	to := gen.ProcessID{Name: "box", Node: a.name}
@@ -167,15 +171,13 @@ func TestMailboxReceivesSameTermsFromLocalAndRemoteSenders(t *testing.T) {
 		}
 		for from, send := range senders {
 			require.NoError(t, send())
-			m, err := box.Receive(testContext(t))
-			require.NoError(t, err)
+			m := nextMessage(t, box)
 			require.Equal(t, c.want, m.Body, "from %s", from)
 		}
 		for _, n := range []*Node{a, b} {
 			ctx, cancel := context.WithCancel(testContext(t))
 			go n.Call(ctx, to, c.sent, nil) // exits when ctx is canceled
-			m, err := box.Receive(testContext(t))
-			require.NoError(t, err)
+			m := nextMessage(t, box)
 			require.Equal(t, c.want, m.Body.(*Request).Body)
 			cancel()
 		}
@@ -201,6 +203,7 @@ func (l *pausingLog) Handle(_ context.Context, r slog.Record) error {
 }
 
 func TestCallsAndMonitorsWaitForPendingConnection(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	a := start(t, "a@127.0.0.1", port)
 	log := &pausingLog{slog.DiscardHandler, make(chan struct{}), make(chan struct{})}

@@ -88,6 +88,7 @@ func (s *squareService) fill(t *testing.T, caller *Node) (cancelQueued, cancelRu
 }
 
 func TestServeRejectsUnconvertibleTypes(t *testing.T) {
+	t.Parallel()
 	n := start(t, "a@127.0.0.1", freeport.Get())
 	err := Serve(n, "bad", func(context.Context, int) (struct{ Jobs chan int }, error) { panic("never called") })
 	require.ErrorContains(t, err, "jobs: chan int")
@@ -96,6 +97,7 @@ func TestServeRejectsUnconvertibleTypes(t *testing.T) {
 }
 
 func TestServeFailsIfNameIsTaken(t *testing.T) {
+	t.Parallel()
 	n := start(t, "a@127.0.0.1", freeport.Get())
 	nothing := func(context.Context, any) (any, error) { return nil, nil }
 	require.NoError(t, Serve(n, "twice", nothing))
@@ -103,6 +105,7 @@ func TestServeFailsIfNameIsTaken(t *testing.T) {
 }
 
 func TestServiceRepliesWithResultsAndErrors(t *testing.T) {
+	t.Parallel()
 	withSquares(t, func(t *testing.T, s *squareService, caller *Node) {
 		var out square
 		require.NoError(t, caller.Call(testContext(t), s.address, square{7}, etf.OK(&out)))
@@ -117,6 +120,7 @@ func TestServiceRepliesWithResultsAndErrors(t *testing.T) {
 }
 
 func TestServicePanicReachesCallerWithStack(t *testing.T) {
+	t.Parallel()
 	withSquares(t, func(t *testing.T, s *squareService, caller *Node) {
 		crash, ok := errors.AsType[*ExitReason](caller.Call(testContext(t), s.address, square{13}, nil))
 		require.True(t, ok)
@@ -127,6 +131,7 @@ func TestServicePanicReachesCallerWithStack(t *testing.T) {
 }
 
 func TestServiceRejectsCallsWhileQueueIsFull(t *testing.T) {
+	t.Parallel()
 	withSquares(t, func(t *testing.T, s *squareService, caller *Node) {
 		cancelQueued, cancelRunning := s.fill(t, caller)
 		defer cancelRunning()
@@ -138,6 +143,7 @@ func TestServiceRejectsCallsWhileQueueIsFull(t *testing.T) {
 }
 
 func TestServiceCancelsRunningAndQueuedCalls(t *testing.T) {
+	t.Parallel()
 	withSquares(t, func(t *testing.T, s *squareService, caller *Node) {
 		cancelQueued, cancelRunning := s.fill(t, caller)
 		cancelQueued()
@@ -151,6 +157,7 @@ func TestServiceCancelsRunningAndQueuedCalls(t *testing.T) {
 }
 
 func TestOnMessageReceivesCastsAndValidMessages(t *testing.T) {
+	t.Parallel()
 	withSquares(t, func(t *testing.T, s *squareService, caller *Node) {
 		require.NoError(t, caller.Cast(testContext(t), s.address, "cast"))
 		require.NoError(t, caller.Send(testContext(t), s.address, 17)) // not a string, so it is dropped
@@ -161,6 +168,7 @@ func TestOnMessageReceivesCastsAndValidMessages(t *testing.T) {
 }
 
 func TestDrainFinishesRunningCallsAndRejectsNewOnes(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	started, release := make(chan struct{}, 2), make(chan struct{})
 	work := func(context.Context, int) (int, error) {
@@ -200,12 +208,12 @@ func TestDrainFinishesRunningCallsAndRejectsNewOnes(t *testing.T) {
 // The caller has already received noproc from its monitor, so the call must not run, even though the service starts
 // before the request arrives.
 func TestCallThatFailedWithNoprocNeverRuns(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	x, to := mailbox(t, b, ""), gen.ProcessID{Name: "worker", Node: a.name}
 	ref, err := x.Monitor(testContext(t), to)
 	require.NoError(t, err)
-	m, err := x.Receive(testContext(t))
-	require.NoError(t, err)
+	m := nextMessage(t, x)
 	require.ErrorIs(t, m.Body.(Down).Reason, gen.ErrProcessUnknown)
 	ran := make(chan any, 2)
 	require.NoError(t, Serve(a, "worker", func(_ context.Context, n int) (any, error) { ran <- n; return nil, nil }))
@@ -215,6 +223,7 @@ func TestCallThatFailedWithNoprocNeverRuns(t *testing.T) {
 }
 
 func TestCallStartsAfterEarlierCastsFromItsSender(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	for _, workers := range []int{1, 10} {
 		var handled atomic.Int64
@@ -235,6 +244,7 @@ func TestCallStartsAfterEarlierCastsFromItsSender(t *testing.T) {
 }
 
 func TestSingleWorkerServiceNeedsNoLocks(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	sum, calls := 0, 0 // deliberately unsynchronized, so that the race detector catches overlapping functions
 	require.NoError(t, Serve(a, "sum", func(_ context.Context, n int) (int, error) { calls++; sum += n; return sum, nil },
@@ -257,6 +267,7 @@ func TestSingleWorkerServiceNeedsNoLocks(t *testing.T) {
 }
 
 func TestServiceOutlivesClientsAndRestartsWhenKilled(t *testing.T) {
+	t.Parallel()
 	var log bytes.Buffer // safe without a lock, because it is read only after the shutdown
 	port := freeport.Get()
 	a := start(t, "a@127.0.0.1", port, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
@@ -303,6 +314,7 @@ func (s *supervisor) Init(...any) (act.SupervisorSpec, error) {
 
 // Here, the required process is a supervisor that gives up after too many restarts.
 func TestHealthFailsWithoutRequiredProcess(t *testing.T) {
+	t.Parallel()
 	a := start(t, "a@127.0.0.1", freeport.Get())
 	a.Require("orders")
 	require.ErrorContains(t, a.Health(), "orders")
@@ -322,6 +334,7 @@ type panickingResult struct{}
 func (panickingResult) MarshalETF() (any, error) { panic("boom") }
 
 func TestPanicWhileEncodingReplyFailsTheCall(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	require.NoError(t, Serve(a, "bomb", func(context.Context, any) (panickingResult, error) { return panickingResult{}, nil }))
 	for _, n := range []*Node{a, b} {
@@ -330,6 +343,7 @@ func TestPanicWhileEncodingReplyFailsTheCall(t *testing.T) {
 }
 
 func TestUnhandledCastsAreCountedAndLoggedOnce(t *testing.T) {
+	t.Parallel()
 	var log bytes.Buffer // safe without a lock, because it is read only after the shutdown
 	port := freeport.Get()
 	a := start(t, "a@127.0.0.1", port, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
@@ -352,6 +366,7 @@ func TestUnhandledCastsAreCountedAndLoggedOnce(t *testing.T) {
 }
 
 func TestUnknownFunctionFailsWithNoConnectionDuringStartup(t *testing.T) {
+	t.Parallel()
 	exported := make(chan struct{})
 	a, b := twoNodes(t, func(c *Config) { c.Exported = exported })
 	require.NoError(t, a.Export("shop", "price", func() int { return 7 }))
@@ -390,6 +405,7 @@ func TestLocalActorCallsDoNotLeakMemory(t *testing.T) {
 
 // An interrupted call may have had an effect, so its caller must not get noproc, which means that the call never ran.
 func TestInterruptedCallIsReportedAsShutdown(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	started := make(chan struct{})
 	require.NoError(t, Serve(a, "worker", func(ctx context.Context, _ any) (any, error) {
@@ -410,6 +426,7 @@ func TestInterruptedCallIsReportedAsShutdown(t *testing.T) {
 }
 
 func TestDrainWaitsForPartlyReceivedRequest(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	a := start(t, "a@127.0.0.1", port)
 	address, proceed := pausingProxy(t, a.Addr().String())
@@ -465,6 +482,7 @@ func pausingProxy(t *testing.T, node string) (address string, proceed func()) {
 
 // The caller gets a DOWN message instead of a reply.
 func TestCallAfterDrainDoesNotRun(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	ran := make(chan struct{}, 1)
 	require.NoError(t, Serve(a, "worker", func(context.Context, any) (any, error) { ran <- struct{}{}; return nil, nil }))
@@ -476,8 +494,7 @@ func TestCallAfterDrainDoesNotRun(t *testing.T) {
 	require.NoError(t, x.Send(testContext(t), to, etf.Tuple{gen.Atom("$gen_call"), etf.Tuple{x.PID(), ref}, 1}))
 	roundTrip(t, b, a)
 	require.NoError(t, a.Shutdown(testContext(t)))
-	m, err := x.Receive(testContext(t))
-	require.NoError(t, err)
+	m := nextMessage(t, x)
 	require.Equal(t, ref, m.Body.(Down).Ref)
 	require.Empty(t, ran)
 }

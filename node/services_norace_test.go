@@ -18,6 +18,7 @@ import (
 
 // Ergo scans all of its monitors whenever a process exits, so the monitor count must not grow with the number of services.
 func TestServicesAddNoErgoMonitors(t *testing.T) {
+	t.Parallel()
 	a := start(t, "a@127.0.0.1", freeport.Get())
 	monitors := func() (n int) {
 		pids, err := a.Runtime().ProcessList()

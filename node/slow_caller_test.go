@@ -16,6 +16,7 @@ import (
 
 // A node that doesn't read its replies must not block other nodes, and gets all its replies when it resumes reading.
 func TestSlowCallerDoesNotBlockOtherNodes(t *testing.T) {
+	t.Parallel()
 	const calls, size, sendLimit = 20, 2 << 20, 1 << 20
 	for _, workers := range []int{1, 4} {
 		t.Run(fmt.Sprint(workers), func(t *testing.T) {

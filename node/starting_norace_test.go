@@ -16,6 +16,7 @@ import (
 type idle struct{ act.Actor }
 
 func TestSignalsToStartingProcessDoNotCrashNode(t *testing.T) {
+	t.Parallel()
 	n := start(t, "a@127.0.0.1", freeport.Get())
 	to := gen.ProcessID{Name: "x", Node: n.name}
 	started := make(chan struct{})

@@ -18,6 +18,7 @@ import (
 
 // The stats cover handshake results on both sides, failed attempts, reconnects, and the traffic of closed connections.
 func TestStatsCountHandshakesAndConnections(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	quiet := func(c *Config) { c.MeshInterval = -1 }
 	a, b := start(t, "a@127.0.0.1", port, quiet), start(t, "b@127.0.0.1", port, quiet)
@@ -81,6 +82,7 @@ func strategyOf(nodes ...strategy.Node) strategy.Strategy {
 }
 
 func TestNoConnectContextNeitherDialsNorPreventsPruning(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	source := make(fakeStrategy)
 	b := start(t, "b@127.0.0.1", port, func(c *Config) { c.MeshInterval = -1 })

@@ -70,6 +70,7 @@ func (goexit) MarshalETF() (any, error) { runtime.Goexit(); return nil, nil }
 // No matter how the function fails, the reader must get an error rather than eof. The node allows only one stream and one
 // worker, and both must be available again afterwards.
 func TestFailedStreamFreesItsSlotAndWorker(t *testing.T) {
+	t.Parallel()
 	once := func(f func(yield func(any, error) bool)) Method {
 		return Method{Workers: 1, Func: func() iter.Seq2[any, error] { return f }}
 	}
@@ -96,6 +97,7 @@ func TestFailedStreamFreesItsSlotAndWorker(t *testing.T) {
 }
 
 func TestMiddlewareCannotHideIncompleteStream(t *testing.T) {
+	t.Parallel()
 	type cancelKey struct{}
 	var tries atomic.Int32
 	failing := func(yield func(int, error) bool) { _ = yield(1, nil) && yield(0, errors.New("broken")) }
@@ -140,6 +142,7 @@ func TestMiddlewareCannotHideIncompleteStream(t *testing.T) {
 
 // A reader can open a new stream while the function of its previous stream is still cleaning up.
 func TestNewStreamWaitsForSlotOfClosedStream(t *testing.T) {
+	t.Parallel()
 	for _, workers := range []int{0, 1} { // 0 tests the MaxStreams limit, and 1 tests the Workers limit
 		var running atomic.Int32
 		a, c := newStreamClient(t, Methods{"count": Method{Workers: workers, Func: func() iter.Seq[int] {
@@ -161,6 +164,7 @@ func TestNewStreamWaitsForSlotOfClosedStream(t *testing.T) {
 }
 
 func TestNextReturnsAtMostRequestedItems(t *testing.T) {
+	t.Parallel()
 	_, c := newStreamClient(t, Methods{"count": func() iter.Seq[gen.Atom] {
 		return func(yield func(gen.Atom) bool) {
 			count(func(i int) bool { return yield([]gen.Atom{"a", "b", "c"}[i%3]) })

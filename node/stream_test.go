@@ -107,6 +107,7 @@ func servePrices(t *testing.T, opts ...node.ServeOption) (*node.Node, *nodetest.
 }
 
 func TestStreamDeliversItemsAndErrors(t *testing.T) {
+	t.Parallel()
 	n, elixir, _ := servePrices(t)
 	elixir.Stream("prices", `{:export, 2}`).Returns(`[%{sku: "tea0", cents: 0}, %{sku: "tea1", cents: 1}]`)
 	elixir.Stream("prices", `{:export, 0}`).Returns(`[]`)
@@ -128,6 +129,7 @@ func TestStreamDeliversItemsAndErrors(t *testing.T) {
 
 // The reader may be local or remote, and need not be the process that opened the stream.
 func TestAnyProcessCanReadAStream(t *testing.T) {
+	t.Parallel()
 	n, elixir, _ := servePrices(t)
 	here, err := n.Mailbox("reader")
 	require.NoError(t, err)
@@ -160,6 +162,7 @@ func TestAnyProcessCanReadAStream(t *testing.T) {
 
 // Closing a stream, in whatever way, doesn't count as a failed call.
 func TestClosingStreamCancelsItsFunction(t *testing.T) {
+	t.Parallel()
 	n, elixir, p := servePrices(t)
 	box, err := elixir.Node.Mailbox("")
 	require.NoError(t, err)
@@ -190,6 +193,7 @@ func TestClosingStreamCancelsItsFunction(t *testing.T) {
 
 // There must be no reply even if the request arrives before the stream's process has exited.
 func TestRequestAfterEOFGetsNoReply(t *testing.T) {
+	t.Parallel()
 	_, elixir, _ := servePrices(t)
 	for range 1000 {
 		var pid gen.PID
@@ -200,6 +204,7 @@ func TestRequestAfterEOFGetsNoReply(t *testing.T) {
 }
 
 func TestTimedOutReadLosesNoItems(t *testing.T) {
+	t.Parallel()
 	n, elixir := nodetest.Pair(t)
 	items := make(chan int)
 	require.NoError(t, node.ServeMethods(n, "prices", node.Methods{"watch": func(context.Context) iter.Seq[int] {
@@ -221,6 +226,7 @@ func TestTimedOutReadLosesNoItems(t *testing.T) {
 
 // The iterators must also block instead of running far ahead of their readers.
 func TestOpenStreamsHoldNoSharedWorker(t *testing.T) {
+	t.Parallel()
 	n, elixir, p := servePrices(t, node.Workers(2))
 	for range 20 {
 		elixir.Call("prices", `:forever`).Returns(`{:ok, _}`)
@@ -237,6 +243,7 @@ func TestSingleWorkerServiceCannotReturnStreams(t *testing.T) {
 }
 
 func TestMaxStreamsLimitsOpenStreams(t *testing.T) {
+	t.Parallel()
 	n, elixir := nodetest.Pair(t, func(c *node.Config) { c.MaxStreams = 2 })
 	p := prices{make(chan error, 100)}
 	require.NoError(t, node.ServeMethods(n, "prices", p.methods()))

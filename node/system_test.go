@@ -12,6 +12,7 @@ import (
 
 // Local code can still kill an event server, which is then restarted.
 func TestOtherNodesCannotKillSystemProcesses(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	for _, name := range []gen.Atom{"net_kernel", "rex", "cluster_events", "Elixir.Cluster.Events"} {
 		t.Run(string(name), func(t *testing.T) {
@@ -45,8 +46,7 @@ func TestOtherNodesCannotKillSystemProcesses(t *testing.T) {
 	subscriber := mailbox(t, a, "")
 	require.NoError(t, subscriber.Send(testContext(t), gen.ProcessID{Name: "cluster_events", Node: gen.Atom(b.Name())},
 		etf.Tuple{gen.Atom("subscribe"), subscriber.PID(), etf.List{gen.Atom("replay")}}))
-	m, err := subscriber.Receive(testContext(t))
-	require.NoError(t, err)
+	m := nextMessage(t, subscriber)
 	require.Equal(t, etf.Tuple{gen.Atom("nodeup"), gen.Atom(a.Name())}, m.Body)
 
 	require.NoError(t, b.Shutdown(testContext(t)))

@@ -13,6 +13,7 @@ import (
 
 // The label reaches services, exported functions and message handlers, both locally and on other nodes.
 func TestTraceLabelIsPropagated(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	a, b := start(t, "a@127.0.0.1", port), start(t, "b@127.0.0.1", port)
 	label := func(ctx context.Context) string {
@@ -46,8 +47,7 @@ func TestTraceLabelIsPropagated(t *testing.T) {
 
 			// A mailbox passes on the label of the most recently received message.
 			require.NoError(t, n.Send(c.ctx, gen.ProcessID{Name: "relay", Node: b.name}, 1))
-			_, err := relay.Receive(testContext(t))
-			require.NoError(t, err)
+			nextMessage(t, relay)
 			require.NoError(t, relay.Send(testContext(t), to, 1))
 			require.Equal(t, c.want, receive(t, received))
 		}

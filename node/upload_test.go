@@ -96,6 +96,7 @@ func endless(yield func([]byte) bool) {
 }
 
 func TestUploadCanBeReceivedAsReaderOrIterator(t *testing.T) {
+	t.Parallel()
 	_, elixir, _ := serveImports(t, func(c *node.Config) { c.MaxStreams = 1 })
 	elixir.Upload("imports", `{:size, :upload}`, make([]byte, 5<<20)).Returns(`{:ok, 5242880}`)
 	elixir.Upload("imports", `{:size, :upload}`, `[]`).Returns(`{:ok, 0}`)
@@ -106,6 +107,7 @@ func TestUploadCanBeReceivedAsReaderOrIterator(t *testing.T) {
 }
 
 func TestOnlyIteratorsCanSkipInvalidUploadItems(t *testing.T) {
+	t.Parallel()
 	_, elixir, _ := serveImports(t, func(c *node.Config) { c.MaxStreams = 1 })
 	// A function that takes an iterator may skip an item of the wrong type. With an io.Reader, such an item fails the call
 	// even if the function ignores the error.
@@ -115,6 +117,7 @@ func TestOnlyIteratorsCanSkipInvalidUploadItems(t *testing.T) {
 }
 
 func TestUploadDataMayBePassedInOrdinaryCall(t *testing.T) {
+	t.Parallel()
 	n, elixir, _ := serveImports(t)
 	elixir.Call("imports", `{:size, "hello"}`).Returns(`{:ok, 5}`)
 	elixir.Call("imports", `{:sum, [1, 2, 3]}`).Returns(`{:ok, 6}`)
@@ -130,6 +133,7 @@ func TestUploadDataMayBePassedInOrdinaryCall(t *testing.T) {
 }
 
 func TestAbortedUploadGivesErrorInsteadOfEOF(t *testing.T) {
+	t.Parallel()
 	var cancel atomic.Pointer[context.CancelFunc]
 	n, elixir, m := serveImports(t, func(c *node.Config) {
 		c.MaxFrame, c.MaxStreams = 1<<20, 1
@@ -224,6 +228,7 @@ type closer struct {
 func (c closer) Close() error { return c.close() }
 
 func TestReturnedReaderIsStreamedAndThenClosedOnce(t *testing.T) {
+	t.Parallel()
 	n, elixir := nodetest.Pair(t)
 	closed := make(chan string, 10)
 	data := bytes.Repeat([]byte("0123456789"), 100_000)

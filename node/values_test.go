@@ -23,6 +23,7 @@ type order struct {
 }
 
 func TestRPCConvertsGoValuesLocallyAndRemotely(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	for name, fn := range map[string]any{
 		"later": func(orders []order) ([]order, error) {
@@ -69,6 +70,7 @@ func TestRPCConvertsGoValuesLocallyAndRemotely(t *testing.T) {
 }
 
 func TestErrorReplyBecomesErrorTuple(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	box := mailbox(t, a, "box")
 	for _, n := range []*Node{a, b} {
@@ -88,6 +90,7 @@ func TestErrorReplyBecomesErrorTuple(t *testing.T) {
 }
 
 func TestNilAsUndefinedChangesEncodingOfNil(t *testing.T) {
+	t.Parallel()
 	port := freeport.Get()
 	a := start(t, "a@127.0.0.1", port)
 	b := start(t, "b@127.0.0.1", port, func(c *Config) { c.NilAsUndefined = true })
@@ -99,6 +102,7 @@ func TestNilAsUndefinedChangesEncodingOfNil(t *testing.T) {
 
 // Terms are decoded lazily, so a malformed term is detected only after the receive loop has passed it on.
 func TestMalformedTermClosesConnection(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	sub := b.Events().Subscribe(t.Context())
 	require.NoError(t, b.Connect(testContext(t), a.Name()))
