@@ -123,6 +123,30 @@ func TestElixirCrashesAreCountedOnce(t *testing.T) {
 	})
 }
 
+// Elixir doesn't log supervisor reports, so a killed child is only a problem if it keeps being restarted.
+func TestKilledElixirProcessesAreRestartsButNotErrors(t *testing.T) {
+	harness.WithElixir(t, func(t *testing.T, c *harness.Cluster) {
+		startElixir(c, `
+			defmodule Shop do
+				def start(_, _) do
+					cart = %{id: :cart, start: {Agent, :start_link, [fn -> nil end, [name: :cart]]}}
+					Supervisor.start_link([cart, {Task.Supervisor, name: :tasks}], strategy: :one_for_one, max_restarts: 1000)
+				end
+			end
+			:ok = :application.load({:application, :shop, mod: {Shop, []}})
+			:ok = :application.start(:shop)
+			for _ <- Stream.interval(50) do
+				Task.shutdown(Task.Supervisor.async_nolink(:tasks, Process, :sleep, [:infinity]), :brutal_kill)
+				if cart = Process.whereis(:cart), do: Process.exit(cart, :kill)
+			end`)
+		requireReports(c, "the survey", []string{"restarts: cart on shop has restarted", "The last exit reason was killed."}, func() string {
+			found := examine(c, "shop")
+			require.False(t, found.Nodes[0].LogsErrors())
+			return report(health.Find(found))
+		})
+	})
+}
+
 // The test logs a burst of errors that a short measurement would miss.
 func TestDoctorCountsBurstsOfErrors(t *testing.T) {
 	needs.Long(t)

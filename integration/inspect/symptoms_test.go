@@ -93,6 +93,18 @@ func TestOutagesAreFoundBySymptoms(t *testing.T) {
 	})
 }
 
+// The server replies to its oldest caller, and a new caller takes that one's place.
+func TestLongQueueIsSeenToMove(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		harness.Eval(t, c.Beam("shop"), "ok", `Call = fun() -> spawn(fun() -> gen_server:call(orders, take, infinity), done end) end,
+			register(orders, spawn(fun Serve() -> receive {'$gen_call', From, _} -> timer:sleep(50), Call(), gen_server:reply(From, ok), Serve() end end)),
+			[Call() || _ <- lists:seq(1, 10000)], ok`)
+		want := []string{"warn mailbox: At least ", " callers are waiting for orders", "the wait is unknown"}
+		requireReports(c, "the survey", want, func() string { return report(health.Find(examine(c, "shop"))) })
+	})
+}
+
 func TestSupervisorReportsAreCountedUpToLimit(t *testing.T) {
 	needs.Long(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {

@@ -145,10 +145,11 @@ func mailboxes(v *view, n *Node) (found []Problem) {
 		if i := slices.IndexFunc(blockages, func(b blockage) bool { return b.target() == m.Name && n.queuedAt(&b) != nil }); i >= 0 {
 			b := blockages[i]
 			isBacklog := m.Messages >= backlog && emptyIn == 0
-			callersGiveUp := grows && m.Messages >= b.Count+backlog // callers that time out leave their requests in the mailbox
+			callersGiveUp := grows && m.Messages >= b.Count+b.Unseen+backlog // callers that time out leave their requests in the mailbox
 			isBad = isBad || b.level == Bad || isBacklog && (!b.served || callersGiveUp)
 			isWarning = isWarning || b.level == Warn || isBacklog
-			text = several(b.Count, "caller is", "callers are") + " waiting for " + Module(m.Name) + " on " + where + ", which has " + messages
+			text = b.atLeast("At least ") + several(b.Count, "caller is", "callers are") + " waiting for " + Module(m.Name) + " on " + where +
+				", which has " + messages
 			why += " The callers are waiting in " + Module(b.Place) + ". " + strings.TrimSpace(b.describe())
 		} else if emptyIn > 0 {
 			why = "The backlog is shrinking, and will be gone in about " + duration(emptyIn) + "."

@@ -19,6 +19,9 @@ const (
 	// Hold is the delay between the two process snapshots that make up a Sample.
 	Hold = 1500 * time.Millisecond
 
+	// MaxSampled is the number of processes that a Sample examines among those that wait in the same function.
+	MaxSampled = 1000
+
 	// Confirmations is the number of recent pulses or samples in which a symptom must appear before it is reported.
 	Confirmations = 3
 
@@ -48,6 +51,10 @@ type WaitingGroup struct {
 	Count   int64  `json:"count"`
 	Stayed  int64  `json:"stayed"` // processes that were waiting in both snapshots, and didn't run in between
 	New     int64  `json:"new"`    // processes that were spawned between the snapshots, and joined the group
+
+	// Unseen is the number of processes that wait in the same function, but exceed MaxSampled. Any of them may belong to the
+	// group, so the other counts are then lower bounds.
+	Unseen int64 `json:"unseen,omitempty"`
 }
 
 // Link is a congested connection to another node: its send buffer is full.
@@ -64,6 +71,23 @@ func (c *WaitingGroup) target() string {
 	return c.Peer
 }
 
+// size returns the number to compare when checking for growth. If callers fill most of a capped sample, their Count can't
+// grow any more, so the unseen processes are included.
+func (c *WaitingGroup) size() int64 {
+	if len(c.Calls) > 0 && c.Count > MaxSampled/2 {
+		return c.Count + c.Unseen
+	}
+	return c.Count
+}
+
+// atLeast returns prefix if Count is only a lower bound, and "" otherwise.
+func (c *WaitingGroup) atLeast(prefix string) string {
+	if c.Unseen > 0 {
+		return prefix
+	}
+	return ""
+}
+
 // merged combines the groups that have the same target or, if they have none, the same Place. It adds up their counts, and
 // takes the other fields from the largest group.
 func (s *Sample) merged() map[string]WaitingGroup {
@@ -72,6 +96,7 @@ func (s *Sample) merged() map[string]WaitingGroup {
 		key := cmp.Or(c.target(), c.Place)
 		if sum, known := all[key]; known {
 			sum.Count, sum.Stayed, sum.New = sum.Count+c.Count, sum.Stayed+c.Stayed, sum.New+c.New
+			sum.Unseen = max(sum.Unseen, c.Unseen)
 			c = sum
 		}
 		all[key] = c
@@ -111,17 +136,18 @@ type blockage struct {
 	wait    time.Duration // the average waiting time; 0 if no process has left the group
 	before  int64         // the size of the group in the first of the samples
 	retries bool          // the processes run occasionally, but return to the same place
-	served  bool          // the processes are callers that get replies, and the node is logging few errors
+	served  bool          // the processes are callers, and some of them have left the queue
 	level   string        // Bad or Warn; empty if the blockage alone isn't a problem
+
+	isCapped bool // one of the samples left out processes, so wait is only a rough estimate
 }
 
 // blockages returns the node's blockages, the largest first.
 //
 // Busy job queues and idle workers also form groups, but those keep a constant size. In an outage, the group grows, because
 // requests keep arriving while few complete. A group that never grew is therefore rated Bad only if it is large and isn't
-// being served, or if its callers keep arriving while the node logs errors.
+// being served. Callers that time out look like callers that are served; errorsRule reports the errors that they log.
 func (n *Node) blockages() (all []blockage) {
-	_, errorLevel := n.errorLevel()
 	// Include two extra samples, because a group may briefly disappear when a pool rejects all its callers at once.
 	samples := n.Samples[max(0, len(n.Samples)-Confirmations-2):]
 	seen, isCurrent := map[string][]WaitingGroup{}, map[string]bool{}
@@ -135,21 +161,21 @@ func (n *Node) blockages() (all []blockage) {
 			continue
 		}
 		first, second, last := groups[0], groups[1], groups[2]
-		b := blockage{WaitingGroup: last, before: first.Count}
+		b := blockage{WaitingGroup: last, before: first.Count, isCapped: first.Unseen+second.Unseen+last.Unseen > 0}
 		total := first.Count + second.Count + last.Count
 		if left := total - first.Stayed - second.Stayed - last.Stayed; left > 0 {
 			b.wait = Hold * time.Duration(total) / time.Duration(left) // Little's law
 		}
 		isQueue := len(last.Calls) > 0
 		isSlow := b.wait == 0 || b.wait >= hangTime || isQueue && (b.wait >= queueTime || slices.ContainsFunc(groups, mostStay))
-		grows := first.Count < second.Count && second.Count < last.Count
-		pilesUp := grows && last.Count-first.Count >= pileUp
+		grows := first.size() < second.size() && second.size() < last.size()
+		pilesUp := grows && last.size()-first.size() >= max(pileUp, pileUp*first.size()/MaxSampled) // large groups fluctuate more
 		// A pile-up levels off once requests time out as fast as they arrive. It still counts until the group shrinks.
 		pilesUp = pilesUp || isSlow && n.PiledUp[key] > 0 && last.Count >= n.PiledUp[key]
 		if b.retries = !isSlow && pilesUp && last.target() == "" && !last.mayBeIdle(); !isSlow && !b.retries {
 			continue
 		}
-		b.served = isQueue && b.wait > 0 && errorLevel == ""
+		b.served = isQueue && b.wait > 0
 		switch {
 		case last.target() == "" && pilesUp:
 			b.level = badIf(!last.mayBeIdle())
@@ -159,7 +185,7 @@ func (n *Node) blockages() (all []blockage) {
 		case last.Count >= manyStuck:
 			b.level = badIf(!b.served)
 		case isQueue && total >= Confirmations*fewCallers && first.New+second.New+last.New > 0:
-			b.level = badIf(errorLevel != "" || grows && !b.served)
+			b.level = badIf(grows && !b.served)
 		case last.Count >= someStuck:
 			b.level = Warn
 		}
@@ -199,7 +225,10 @@ func (c *WaitingGroup) mayBeIdle() bool {
 
 // describe returns a sentence for Problem.Why that says how long the processes wait.
 func (b *blockage) describe() string {
-	if b.wait == 0 {
+	switch {
+	case b.isCapped:
+		return "With at least " + count(MaxSampled) + " processes in one function, only some are examined, so the wait is unknown. "
+	case b.wait == 0:
 		return "None of them is making progress. "
 	}
 	return "The wait is about " + duration(b.wait) + ". "
@@ -216,9 +245,9 @@ func waiting(v *view, n *Node) (found []Problem) {
 		p := Problem{
 			Kind:  KindWaiting,
 			Level: b.level,
-			Text:  fmt.Sprintf("%s processes on %s are waiting in %s", count(b.Count), v.short[n.Name], Module(b.Place)),
+			Text:  b.atLeast("At least ") + fmt.Sprintf("%s processes on %s are waiting in %s", count(b.Count), v.short[n.Name], Module(b.Place)),
 			many:  "have many processes waiting in " + Module(b.Place),
-			Note:  count(b.Count) + " waiting",
+			Note:  b.atLeast("at least ") + count(b.Count) + " waiting",
 			Stack: frames(b.Stack),
 		}
 		b.Name, b.Waits = "Each process", true

@@ -86,14 +86,46 @@ func TestPileUpIsReportedUntilItShrinks(t *testing.T) {
 	require.Empty(t, sample(100), "it is back at its usual size")
 }
 
-// If the node is also logging errors, the callers that leave a queue are probably timing out.
-func TestWaitingCallersAreSevereIfErrorsAreLogged(t *testing.T) {
-	s := Sample{Groups: []WaitingGroup{{Mailbox: Mailbox{Calls: []Mailbox{{Name: "pool"}}}, Place: "shop:handle/1", Count: 40, Stayed: 28, New: 12}}}
-	n := healthyNode("a@h", sampled(s, s, s))
-	n.Errors = []Errors{{Count: 10, Milliseconds: 10000}}
-	require.Equal(t, []string{
-		"bad waiting: 40 processes on a are waiting in shop:handle/1 for pool", "warn errors: a is logging 60 errors a minute",
-	}, verdicts(n))
+func TestQueuesAndErrorsAreJudgedSeparately(t *testing.T) {
+	for _, callers := range []int64{20, 400} {
+		s := Sample{Groups: []WaitingGroup{{Mailbox: Mailbox{Calls: []Mailbox{{Name: "pool"}}}, Count: callers, Stayed: callers - 6, New: 6}}}
+		for errors, want := range map[int64]string{10: "^warn waiting: .*\nwarn errors: ", 80: "^bad errors: .*\nwarn waiting: "} {
+			n := healthyNode("a@h", sampled(s, s, s))
+			n.Errors = []Errors{{Count: errors, Milliseconds: 10000}}
+			require.Regexp(t, want, strings.Join(verdicts(n), "\n"))
+		}
+	}
+}
+
+func TestCappedSampleClaimsOnlyWhatWasMeasured(t *testing.T) {
+	for _, tt := range []struct {
+		name    string
+		callers [3]int64
+		left    int64 // the sampled callers that leave during each sample
+		want    string
+	}{
+		{"a steady queue", [3]int64{5000, 5020, 5040}, 10, Warn},
+		{"a growing queue", [3]int64{1500, 1600, 1700}, 10, Bad},
+		{"no caller leaves", [3]int64{1500, 1500, 1500}, 0, Bad},
+	} {
+		for _, kind := range []string{KindWaiting, KindMailbox} {
+			var samples [3]Sample
+			for i, callers := range tt.callers {
+				server := []Mailbox{{Name: "orders", Messages: callers, Reductions: int64(i) * 5000}}
+				samples[i].Groups = []WaitingGroup{
+					{Mailbox: Mailbox{Calls: server}, Count: MaxSampled, Stayed: MaxSampled - tt.left, Unseen: callers - MaxSampled},
+				}
+				if kind == KindMailbox {
+					samples[i].Mailboxes = server
+				}
+			}
+			found := Find(Cluster{Nodes: []Node{healthyNode("a@h", sampled(samples[:]...))}})
+			require.Len(t, found, 1, tt.name)
+			require.Equal(t, tt.want+" "+kind, found[0].Level+" "+found[0].Kind, tt.name)
+			require.Regexp(t, "^At least 1,000 ", found[0].Text)
+			require.NotRegexp(t, "progress|wait is about", found[0].Why)
+		}
+	}
 }
 
 func TestBlockageEndsAfterTwoSamplesWithoutIt(t *testing.T) {

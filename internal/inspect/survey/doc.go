@@ -23,6 +23,8 @@
 //
 //   - Restarts are only counted after a scan has detected one. Scans cover the first 300 supervisors, except those with
 //     more than 100 children. Examine counts restarts for at most 10 seconds.
+//   - If more than 1,000 processes wait in the same function, only 1,000 are examined. Counts of waiting and blocked
+//     processes are then lower bounds.
 //   - Examine only finds missing nodes that are members of RabbitMQ or of a Mnesia database.
 //   - Go nodes are only checked for services that hang or are too slow, and for load, settings and clocks.
 //   - A busy node on OTP 29 may disconnect before it has reported why it is exiting. With a Config.Seed, a clean shutdown

@@ -21,6 +21,6 @@ Candidates = lists:usort((element(1, lists:unzip(Waiting)) -- lists:append(lists
 case {Lengths, Suspended, Candidates} of
     {[], [], []} -> #{complete => IsComplete};
     _ -> element(2, erl_eval:exprs(element(2, erl_parse:parse_exprs(element(2, erl_scan:string(binary_to_list(Rest))))),
-                                   [{'Candidates', Candidates}, {'Hold', Hold}, {'IsComplete', IsComplete}, {'Lengths', Lengths}, {'Pids', Pids},
-                                    {'Suspended', Suspended}, {'Waiting', Waiting}], none))
+                                   [{'Candidates', Candidates}, {'Cap', Cap}, {'Hold', Hold}, {'IsComplete', IsComplete}, {'Lengths', Lengths},
+                                    {'Pids', Pids}, {'Suspended', Suspended}, {'Waiting', Waiting}], none))
 end.

@@ -35,7 +35,7 @@ Walk = fun Next([Supervisor | Rest], Left) when Left > 0 ->
                    ++ Next(Rest ++ [Pid || {_, Pid, supervisor, _} <- Children, node(Pid) =:= node()], Left - 1);
            Next(_, _) -> []
        end,
-Supervisors = fun() -> #{restarting => Walk([Top || MayRestart, {App, Master} <- maps:get(running, Known), App =/= kernel, is_pid(Master),
+Supervisors = fun() -> #{restarting => Walk([Top || {App, Master} <- maps:get(running, Known), App =/= kernel, is_pid(Master),
                                                     {Top, _} <- [application_master:get_child(Master)], is_pid(Top)], 300)}
               end,
 

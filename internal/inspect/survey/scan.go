@@ -31,11 +31,8 @@ func scanJob() job {
 		},
 		run: func(ctx context.Context, s *Survey, n member) (func(*member), error) {
 			text := slices.Concat(evaluate.KernelProgram, program("tools", "reasons", "runin", "servers", "queues", "supervisors", "scan"))
-			// Supervisors log every restart, so only query them if the node has logged errors since the last scan.
-			mayRestart := n.Scan == nil || n.Outcomes[health.QueryErrors].State != health.Done ||
-				slices.ContainsFunc(n.Errors, func(e health.Errors) bool { return e.Count > 0 && e.At.After(n.Scan.At) })
 			var found scanResult
-			err := s.evaluate(ctx, n.Name, 0, text, map[string]any{"Long": health.LongQueue, "MayRestart": mayRestart}, &found)
+			err := s.evaluate(ctx, n.Name, 0, text, map[string]any{"Long": health.LongQueue}, &found)
 			return found.store, err
 		},
 	}

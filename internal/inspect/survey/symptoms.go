@@ -48,7 +48,9 @@ func sampleJob() job {
 				Complete bool
 			}
 			found.At = time.Now()
-			variables := map[string]any{"Most": maxScanned, "Hold": health.Hold.Milliseconds(), "Rest": program("tools", "waiting")}
+			variables := map[string]any{
+				"Most": maxScanned, "Cap": health.MaxSampled, "Hold": health.Hold.Milliseconds(), "Rest": program("tools", "waiting"),
+			}
 			err := s.evaluate(ctx, n.Name, health.Hold, program("sample"), variables, &found)
 			return func(n *member) {
 				n.Samples = keep(n.Samples, found.Sample)

@@ -21,9 +21,9 @@ StartTrace = fun() ->
     ProcLib = fun(Position) -> {report, #{label => {proc_lib, crash}, report => [lists:duplicate(Position - 1, '_') ++ [{error_info, {'_', '$1', '$2'}} | '_'] | '_']}} end,
     Emulator = #{error_logger => #{emulator => true}},
     Crashes = [{ProcLib(Position), #{}, proc_lib, {self}, Reason, Stack} || Position <- [5, 4]]
-        ++ [{{'_', ['$3', '_', {'$1', '$2'}]}, Emulator, other, '$3', Reason, Stack},
-            {{report, #{label => {supervisor, '_'}, report => ['_', '_', {reason, '$1'}, {offender, [{pid, '$3'} | '_']} | '_']}}, #{}, supervisor, '$3', Reason, []}],
-    Others = [{'_', #{crash_reason => {'$1', '$2'}}, other, {self}, Reason, Stack},
+        ++ [{{'_', ['$3', '_', {'$1', '$2'}]}, Emulator, other, '$3', Reason, Stack}],
+    Others = [{{report, #{label => {supervisor, '_'}, report => ['_', '_', {reason, '$1'}, {offender, [{pid, '$3'} | '_']} | '_']}}, #{}, supervisor, '$3', Reason, []},
+              {'_', #{crash_reason => {'$1', '$2'}}, other, {self}, Reason, Stack},
               {{report, #{reason => {'_', '$1', '$2'}}}, #{}, other, {self}, Reason, Stack},
               {{report, #{reason => {'$1', '$2'}}}, #{}, other, {self}, Reason, Stack},
               {{report, #{reason => '$1'}}, #{}, other, {self}, Reason, []},
@@ -42,7 +42,7 @@ StartTrace = fun() ->
     1 = trace:function(New, {logger_backend, log_allowed, 3}, [{[#{level => '$4'}, '_', '_'], [IsError], [{trace, [], [call, arity]}, {message, false}]}], [meta]),
 
     %% Crashes are counted before the filters, because Elixir drops their reports by default. Other errors only count if they reach a handler,
-    %% or pass the primary filters of a node that has no handler.
+    %% or pass the primary filters of a node that has no handler. That includes supervisor reports, because a child may have been killed on purpose.
     1 = trace:function(New, {logger_backend, apply_filters, 4}, Clauses(Crashes, fun(Event) -> [primary, Event, '_', '_'] end), [local]),
     Handlers = lists:usort([{Module, log, 2} || #{module := Module} <- logger:get_handler_config()]),
     [trace:function(New, Function, Clauses(Others, fun(Event) -> [Event | lists:duplicate(Arity - 1, '_')] end), [local])

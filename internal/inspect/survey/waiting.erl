@@ -49,22 +49,31 @@ IsIdle = fun([{M, _, _, _} | _]) when M =:= prim_inet; M =:= prim_file -> false;
             (Stack) -> lists:keymember(accept, 2, Stack) orelse length([F || {M, F, _, _} <- Stack, M =/= proc_lib, F =/= execute_call]) < 2
          end,
 
-Groups = [{Stack, Shares(element(1, hd(Stack)), Members), Each(Members, reductions)}
-          || {_, Stack, Members} <- Largest([{length(Members), Stack, Members}
-                                             || Function <- Candidates,
-                                                Stacks <- [Each(lists:sublist(lists:reverse(proplists:get_all_values(Function, Waiting)), 1000), current_stacktrace)],
-                                                {_, Stack} = Key <- lists:sublist(maps:keys(maps:from_list(Stacks)), 100), not IsIdle(Stack),
-                                                Members <- [proplists:get_all_values(Key, Stacks)]], 30)],
+%% Pick returns at most Cap processes. Half of them are the newest, among which a new problem shows first. The others are spread evenly, because
+%% the newest callers are the last to leave a queue.
+Pick = fun(All) when length(All) =< Cap -> lists:reverse(All);
+          (All) ->
+               Half = Cap div 2,
+               {Older, Newest} = lists:split(length(All) - Half, All),
+               Tuple = list_to_tuple(Older),
+               lists:reverse(Newest, [element(1 + I * tuple_size(Tuple) div Half, Tuple) || I <- lists:seq(0, Half - 1)])
+       end,
+Groups = [{Stack, Shares(element(1, hd(Stack)), Members), Each(Members, reductions), Unseen}
+          || {_, Stack, Members, Unseen} <- Largest([{length(Members), Stack, Members, Unseen}
+                                                     || Function <- Candidates, All <- [proplists:get_all_values(Function, Waiting)],
+                                                        Unseen <- [max(0, length(All) - Cap)], Stacks <- [Each(Pick(All), current_stacktrace)],
+                                                        {_, Stack} = Key <- lists:sublist(maps:keys(maps:from_list(Stacks)), 100), not IsIdle(Stack),
+                                                        Members <- [proplists:get_all_values(Key, Stacks)]], 30)],
 Groups ++ Suspended =/= [] andalso receive after Hold -> ok end,
 
 %% A process counts as still waiting if it has hardly run. It may have used a few reductions, because each query about it costs one, and a slow disk
 %% still completes an occasional operation.
-Stays = [{Stack, length(Before), Stayed, To, Share}
-         || {[{Module, _, _, _} | _] = Stack, Targets, Before} <- Groups,
+Stays = [{Stack, length(Before), Stayed, To, Share, Unseen}
+         || {[{Module, _, _, _} | _] = Stack, Targets, Before, Unseen} <- Groups,
             Stayed <- [Select(lists:zip(Before, Each(element(2, lists:unzip(Before)), reductions)), {{{'_', '$1'}, '$3'}, {{'_', '$2'}, '_'}},
                               [{'=<', {'-', '$2', '$1'}, case Module of prim_file -> 100; _ -> 15 end}], '$3')],
             Stayed =/= [] orelse length(Before) >= 5, {To, Share} <- Targets],
-New = case IsComplete andalso [queued || {_, Count, _, To, _} <- Stays, Count > 1, is_pid(To) or is_binary(To)] of
+New = case IsComplete andalso [queued || {_, Count, _, To, _, _} <- Stays, Count > 1, is_pid(To) or is_binary(To)] of
           [_ | _] -> Each(lists:sublist(processes() -- Pids, 1000), current_stacktrace);
           _ -> []
       end,
@@ -82,8 +91,8 @@ Senders = length(Select(Each(Suspended, status), {{'_', suspended}, '_'}, [], tr
   mailboxes => Mailboxes,
   links => [#{node => Name(Node), waiting => Senders}
             || Senders > 0, Node <- nodes(connected), erlang:send({gonode_nobody, Node}, probe, [nosuspend, noconnect]) =:= nosuspend],
-  groups => [maps:merge(#{count => round(Share * Count), stayed => round(Share * length(Stayed)), stack => Frames(Stack),
+  groups => [maps:merge(#{count => round(Share * Count), stayed => round(Share * length(Stayed)), unseen => Unseen, stack => Frames(Stack),
                           name => case Stayed of [Pid | _] -> Label(Pid); [] -> <<>> end, library => IsLibrary(Stack),
                           new => round(Share * length(proplists:get_all_values({current_stacktrace, Stack}, New))), place => Place(Stack)},
                         case To of none -> #{}; {peer, Address} -> #{peer => Address}; _ -> #{calls => Chain(To, [])} end)
-             || {Stack, Count, Stayed, To, Share} <- Stays]}.
+             || {Stack, Count, Stayed, To, Share, Unseen} <- Stays]}.
