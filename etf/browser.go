@@ -111,6 +111,9 @@ func filterLikeJSON(t reflect.Type, encode encodeFunc) encodeFunc {
 			return e.append(dst, term, depth)
 		}
 		shown, err := jsonOf(v)
+		if err != nil && (isEmpty(v) || isZero(v)) { // an unset value hides nothing, and JSON may omit it without calling the method
+			return e.append(dst, term, depth)
+		}
 		if err != nil {
 			return dst, &ValueError{What: "the JSON of " + t.String(), Err: err}
 		}
@@ -248,7 +251,7 @@ func (p jsonPart) filterFields(m Map, shown any) Map {
 		name := displayText(pair.Key)
 		i := info.find(name)
 		if i < 0 { // __struct__, or a key from the field tagged "rest"
-			if pair.Key == any(structKey) && isObject || textsOf(shown).contain(Map{pair}) {
+			if pair.Key == any(structKey) && isObject || textsOf(shown).contain(List{[]byte(name), pair.Value}) {
 				kept = append(kept, pair)
 			}
 			continue
@@ -258,11 +261,76 @@ func (p jsonPart) filterFields(m Map, shown any) Map {
 		names := []string{f.jsonName, f.goName, name, strings.ToLower(f.goName[:1]) + f.goName[1:]}
 		if n := slices.IndexFunc(names, func(name string) bool { _, ok := object[name]; return ok }); n >= 0 {
 			kept = append(kept, Pair{pair.Key, field.filterInner(pair.Value, object[names[n]])})
-		} else if field.isUsed() && (isEmpty(field.value) && isObject || field.isShown(pair.Value, shown)) {
-			kept = append(kept, pair)
+		} else if term, ok := field.filterMoved(pair.Value, shown); ok {
+			kept = append(kept, Pair{pair.Key, term})
 		}
 	}
 	return kept
+}
+
+// filterMoved filters a field that has no key of its own in shown, and reports whether it may be sent. Finding its value in
+// the JSON isn't enough, because another field may have the same value. It must be in a part that changes with the field.
+func (p jsonPart) filterMoved(term, shown any) (any, bool) {
+	if p.jsonWith == nil {
+		return nil, false
+	}
+	other := reflect.New(p.value.Type()).Elem()
+	if isEmpty(p.value) {
+		fill(other)
+	}
+	with, without := p.jsonWith(p.value), p.jsonWith(other)
+	_, isObject := shown.(map[string]any)
+	m, isMap := term.(Map)
+	switch inner := p.indirect(); {
+	case reflect.DeepEqual(with, without):
+		return nil, false
+	case isEmpty(p.value) && isObject: // it was omitted only because it is empty
+		return term, true
+	case !p.isShown(term, shown):
+		return nil, false
+	case !hasFields(term):
+		return term, p.isShown(term, changes(with, without))
+	case p.isIn(shown):
+		return term, true
+	case isMap && inner.value.Kind() == reflect.Struct && planOf(inner.value.Type()).send == byKind:
+		m = inner.filterFields(m, []any{shown}) // the keys of shown belong to the outer struct
+		return m, len(m) > 0
+	}
+	return nil, false
+}
+
+// hasFields reports whether term is or contains the map of a struct.
+func hasFields(term any) bool {
+	if m, ok := term.(Map); ok && !isScalar(m.module()) {
+		return slices.ContainsFunc(m, func(p Pair) bool { return reflect.TypeOf(p.Key) == atomType || hasFields(p.Value) })
+	}
+	list, _ := term.(List)
+	return slices.ContainsFunc(list, hasFields)
+}
+
+// changes returns the parts of the JSON a that are different in the JSON b.
+func changes(a, b any) (parts []any) {
+	objectA, _ := a.(map[string]any)
+	objectB, _ := b.(map[string]any)
+	arrayA, _ := a.([]any)
+	arrayB, _ := b.([]any)
+	if reflect.DeepEqual(a, b) {
+		return nil
+	}
+	if len(objectB) == 0 && (len(arrayB) == 0 || len(arrayA) != len(arrayB)) || objectA == nil && arrayA == nil {
+		return []any{a}
+	}
+	for key, value := range objectA {
+		if other, ok := objectB[key]; ok {
+			parts = append(parts, changes(value, other)...)
+		} else {
+			parts = append(parts, key, value)
+		}
+	}
+	for i := range min(len(arrayA), len(arrayB)) {
+		parts = append(parts, changes(arrayA[i], arrayB[i])...)
+	}
+	return parts
 }
 
 // filterPairs filters the map from a MarshalETF method, whose keys needn't match the struct's fields.
@@ -275,24 +343,17 @@ func filterPairs(m Map, object map[string]any) (kept Map) {
 		switch shown, hasKey := byName[snakeCase(displayText(pair.Key))]; {
 		case hasKey && !textsOf(shown).contain(pair.Value):
 			kept = append(kept, Pair{pair.Key, shown})
-		case hasKey, pair.Key == any(structKey), textsOf(object).contain(pair.Value):
+		case hasKey, pair.Key == any(structKey):
 			kept = append(kept, pair)
 		}
 	}
 	return kept
 }
 
-// isUsed reports whether the JSON may depend on p.value. This distinguishes a field that is always hidden from one that was
-// omitted only because it is empty.
-func (p jsonPart) isUsed() bool {
-	if p.jsonWith == nil {
-		return true
-	}
-	other := reflect.New(p.value.Type()).Elem()
-	if isEmpty(p.value) {
-		fill(other)
-	}
-	return p.isNoticed(other)
+// isIn reports whether the value's own JSON is a part of shown.
+func (p jsonPart) isIn(shown any) bool {
+	own, err := jsonOf(p.value)
+	return err == nil && containsJSON(shown, func(x any) bool { return reflect.DeepEqual(x, own) })
 }
 
 // isShown reports whether the JSON contains the value, possibly in another format.
@@ -300,8 +361,7 @@ func (p jsonPart) isShown(term, shown any) bool {
 	if p.indirect().isObfuscated() {
 		return false
 	}
-	own, err := jsonOf(p.value)
-	isOwn := err == nil && !hasOwnJSON(p.indirect().value.Type()) && containsJSON(shown, func(x any) bool { return reflect.DeepEqual(x, own) })
+	isOwn := !hasOwnJSON(p.indirect().value.Type()) && p.isIn(shown)
 	return isOwn || textsOf(shown).contain(term) || p.indirect().isDistinguished()
 }
 

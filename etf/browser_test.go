@@ -155,6 +155,45 @@ func (p post) MarshalJSON() ([]byte, error) {
 	}{p.FirstName + " " + p.LastName, p.Phase, p.CreatedAt.Unix(), p.Timeout.String(), p.Note, p.Editor.String}})
 }
 
+// The MarshalJSON methods of these types hide a field that has the same value as another part of the JSON.
+type (
+	player struct {
+		Name            string
+		Alive, Impostor bool
+	}
+	lockedPlayer struct {
+		mu sync.Mutex
+		player
+	}
+	game struct {
+		Players []player
+		Winner  player
+	}
+	lobby struct {
+		Players []player
+		Host    player
+	}
+)
+
+func (p *player) public() any { return map[string]any{"name": p.Name, "alive": p.Alive} }
+
+func (l *lockedPlayer) MarshalJSON() ([]byte, error) { return json.Marshal(l.public()) }
+func (g game) MarshalJSON() ([]byte, error) {
+	return json.Marshal(map[string]any{"players": []any{g.Players[0].public()}, "winner": g.Winner.public()})
+}
+func (l lobby) MarshalJSON() ([]byte, error) {
+	var members []any
+	for _, p := range l.Players {
+		members = append(members, p.public())
+	}
+	return json.Marshal(map[string]any{"members": members, "owner": l.Host.public()})
+}
+
+// urgency rejects its zero value.
+type urgency int
+
+func (u urgency) MarshalJSON() ([]byte, error) { return json.Marshal([]string{"low", "high"}[u-1]) }
+
 func forJSON(v any) (string, error) {
 	data, err := (&Encoder{ForJSON: true}).AppendTerm([]byte{Version}, v)
 	if err != nil {
@@ -170,6 +209,7 @@ func TestForJSONHidesWhatJSONHides(t *testing.T) {
 		Login  = login // exported aliases, so that encoding/json can call the methods of the embedded fields below
 		Sealed = sealed
 	)
+	ann := player{"Ann", true, true}
 	for _, tt := range []struct {
 		in   any
 		want string
@@ -199,6 +239,12 @@ func TestForJSONHidesWhatJSONHides(t *testing.T) {
 		{[]any{customer{"ada", "secret"}, &customer{"bob", "secret"}, (*customer)(nil)}, `[%{"nick" => "ada"}, %{"nick" => "bob"}, nil]`},
 		{textSecret{"secret"}, `"hidden"`},
 		{&lockedLogin{Name: "ada", Hash: "secret"}, `%{name: "ada"}`},
+		{login{"ada", "ada", true}, `%{user_name: "ada"}`},
+		{operator{"ada", "ada"}, `%{"name" => "ada"}`},
+		{&lockedPlayer{player: ann}, `%{alive: true, name: "Ann"}`},
+		{&lockedPlayer{player: player{Name: "Ann"}}, `%{alive: false, name: "Ann"}`},
+		{game{[]player{ann}, ann}, `%{players: [%{alive: true, name: "Ann"}], winner: %{alive: true, name: "Ann"}}`},
+		{lobby{[]player{ann}, ann}, `%{host: %{alive: true, name: "Ann"}}`},
 		{struct {
 			Tokens []apiToken `etf:",atom"`
 		}{[]apiToken{"secret"}}, `%{tokens: ["[redacted]"]}`},
@@ -224,6 +270,10 @@ func TestForJSONKeepsWhatJSONShows(t *testing.T) {
 		cached{"a", "A"}, patch{"a", true}, maybe[home]{&home{"Bern", "Main Street"}}, maybe[time.Time]{&at}, maybe[int]{},
 		post{}, post{"Ada", "King", 1, at, time.Minute, "hi", sql.NullString{String: "b", Valid: true}},
 		struct{ *time.Time }{},
+		urgency(2), struct {
+			Urgency urgency `json:",omitempty"`
+			Broken  broken  `json:",omitzero"`
+		}{},
 		struct {
 			Phases map[string]phase
 			At     time.Time `etf:",date"`

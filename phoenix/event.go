@@ -23,10 +23,10 @@ type event[P any] struct {
 const eventStruct gen.Atom = "Elixir.Phoenix.Socket.Broadcast"
 
 // BroadcastEvent sends an event to all clients of a channel, like MyAppWeb.Endpoint.broadcast/3. The payload must be a
-// struct or a map that can be represented as JSON. It is converted as by etf.Marshal, but reveals no more than
-// json.Marshal: fields tagged json:"-" are omitted, and so is anything that a MarshalJSON method hides (see ForJSON in
-// [etf.Encoder]). A json.RawMessage is replaced by the value that it contains. Clients receive dates, times and
-// decimals as strings.
+// struct or a map that can be represented as JSON. It is converted as by etf.Marshal, but fields tagged json:"-" are
+// omitted, and so is what a MarshalJSON method is found to hide (see ForJSON in [etf.Encoder]). A json.RawMessage is replaced
+// by the value that it contains, so to send exactly what json.Marshal returns, pass that as the payload. Clients receive
+// dates, times and decimals as strings.
 //
 // Processes that subscribe to the topic receive a %Phoenix.Socket.Broadcast{}, even on nodes without the phoenix
 // library. Before the first event is sent to a node, BroadcastEvent checks whether that node has the library. See

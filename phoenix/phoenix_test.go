@@ -265,7 +265,11 @@ func TestPayloadHonorsJSONTagsAndMarshalers(t *testing.T) {
 		Rest  etf.Map `json:"-" etf:",rest"`
 	}
 	ada := user{Audit{"a"}, "Ada", "b", "c", etf.Map{{Key: "d", Value: 1}}}
+	exact, err := json.Marshal(map[string]any{"user": ada, "token": token("secret"), "n": []any{uint64(1 << 63), 0.1, nil}})
+	require.NoError(t, err)
 	for want, payload := range map[string]any{
+		`%{"n" => [9223372036854775808, 0.1, nil], "token" => "[redacted]", "user" => %{"Name" => "Ada"}}`: json.RawMessage(exact),
+
 		`%{token: "[redacted]"}`:                            struct{ Token token }{"secret"},
 		`%{name: "Ada"}`:                                    ada,
 		`%{"users" => [%{name: "Ada"}]}`:                    map[string]any{"users": []sql.Null[*user]{{V: &ada, Valid: true}}},
@@ -276,7 +280,7 @@ func TestPayloadHonorsJSONTagsAndMarshalers(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, etf.FormatElixir(term, 100))
 	}
-	_, err := jsonObject(struct {
+	_, err = jsonObject(struct {
 		Price etf.Decimal
 		At    time.Time `etf:",naive"`
 		Opens time.Time `etf:",time"`
