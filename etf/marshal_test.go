@@ -289,6 +289,7 @@ func TestUnmarshalErrors(t *testing.T) {
 		{`<<"a">>`, new(gen.Atom), "\"a\" doesn't fit gen.Atom"},
 		{`"a"`, new(gen.Atom), "~c\"a\" doesn't fit gen.Atom"},
 		{`{1}`, new(string), "{1} doesn't fit string"},
+		{`#{1 => 2}`, new(map[string]int), "map key: 1 doesn't fit string"},
 		{`[-1]`, new(string), "[-1] doesn't fit string"},
 		{`[256]`, new([]byte), "[256] doesn't fit []uint8"},
 		{`{1}`, new([]int), "{1} doesn't fit []int"},

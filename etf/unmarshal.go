@@ -585,6 +585,9 @@ func (r *Reader) mapKeyOf(t reflect.Type, decode decodeFunc) (reflect.Value, err
 	r.mapKey = true
 	err := decode(r, k)
 	r.mapKey = false
+	if e, ok := err.(*ValueError); ok {
+		e.What = "map key: " + e.What
+	}
 	if err != nil || r.in.Err() != nil {
 		return k, err
 	}
