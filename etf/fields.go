@@ -33,6 +33,7 @@ type structInfo struct {
 	unexported   []unexportedField
 	knownTraits  atomic.Pointer[traits] // cached result of info.traits
 	examinations atomic.Int32           // number of info.traits calls in progress, to detect recursion
+	comparisons  atomic.Int32           // the same for info.needsUnexported
 }
 
 type fieldInfo struct {

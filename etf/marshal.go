@@ -79,9 +79,11 @@ import (
 //
 // Marshal also rejects a struct that keeps data in unexported fields, unless those fields are zero. A struct is considered
 // to keep such data if it embeds a value without exported fields, such as an amount of money, or if a pair of methods such
-// as Value and Scan, or MarshalJSON and UnmarshalJSON, writes and reads an unexported field. To find out, this package calls
-// the methods on a few sample values, once per type. If the methods reject the samples, or if the struct has an etf tag, a
-// lock or a channel, its exported fields are sent. [CheckMarshal] reports the types that may lose data.
+// as Value and Scan, or MarshalJSON and UnmarshalJSON, writes and reads an unexported field. To find out, this package may
+// call a type's marshaling methods with a few sample values, once per type. If the methods store a field or reject the
+// samples, Marshal calls them on copies of the value with and without its unexported fields, and sends the value if the
+// results are the same. The methods of a struct with an etf tag, a lock or a channel aren't tried, and its exported fields
+// are sent. [CheckMarshal] reports the types that may lose data.
 func Marshal(v any) ([]byte, error) {
 	buf := marshalBuffers.Get().(*[]byte)
 	defer marshalBuffers.Put(buf)

@@ -91,6 +91,54 @@ func (q Quantity) MarshalJSON() ([]byte, error) {
 func (q *Quantity) UnmarshalJSON(text []byte) error { return json.Unmarshal(text, &q.small) }
 func (m Money) MarshalJSON() ([]byte, error)        { return json.Marshal(map[string]int{"cents": m.cents}) }
 
+// Price and Order validate themselves, and so reject sample values. Only Price keeps data in its unexported field.
+type (
+	Price struct {
+		Currency string
+		cents    int
+	}
+	Order struct {
+		Status string
+		dirty  bool
+	}
+)
+
+func (p Price) MarshalJSON() ([]byte, error) {
+	if len(p.Currency) != 3 {
+		return nil, errors.New("invalid currency")
+	}
+	return json.Marshal([]any{p.Currency, p.cents})
+}
+func (p *Price) UnmarshalJSON(text []byte) error {
+	return json.Unmarshal(text, &[]any{&p.Currency, &p.cents})
+}
+
+func (o *Order) Scan(v any) error { _, err := fmt.Sscan(v.(string), &o.Status); return err }
+func (o Order) Value() (driver.Value, error) {
+	if o.Status != "paid" {
+		return nil, errors.New("invalid status")
+	}
+	return o.Status, nil
+}
+
+// Optional needs its unexported field only to tell a zero from a missing value, like param.Opt in openai-go.
+type Optional struct {
+	Value int
+	isSet bool
+}
+
+func (o Optional) MarshalJSON() ([]byte, error) {
+	if o == (Optional{}) {
+		return []byte("null"), nil
+	}
+	return json.Marshal(o.Value)
+}
+
+func (o *Optional) UnmarshalJSON(text []byte) error {
+	o.isSet = string(text) != "null"
+	return json.Unmarshal(text, &o.Value)
+}
+
 // Span is a column that may be NULL.
 type Span struct {
 	From, To int
@@ -139,6 +187,9 @@ type (
 // lossy marks a value or a term that can't be converted without losing data.
 type lossy struct{ any }
 
+// restored marks a value or a term for which release 370c6fcf is right and 0685490a is not.
+type restored struct{ any }
+
 // leaf holds sample values of one type, and terms to decode into that type.
 type leaf struct {
 	values, terms []any
@@ -176,6 +227,9 @@ func leaves() []leaf {
 			[]any{`#{unit => m}`, `<<"5m">>`, lossy{`#{unit => m,small => 5}`}}, []string{"keyword"},
 		},
 		{[]any{Limited{Name: "a"}, lossy{Limited{Quantity{small: 5}, "a"}}}, []any{`#{name => a}`, lossy{`#{small => 5}`}}, nil},
+		{[]any{Price{"EUR", 0}, lossy{Price{"EUR", 1250}}}, []any{`#{currency => a}`, lossy{`#{currency => a,cents => 5}`}}, []string{"keyword"}},
+		{[]any{Order{"paid", true}, Order{"", true}}, []any{`#{status => a,b => 1}`, restored{`#{b => 1}`}, restored{`#{status => a,dirty => true}`}}, nil},
+		{[]any{Optional{}, restored{Optional{5, true}}, lossy{Optional{0, true}}}, []any{`#{value => 5}`}, nil},
 		{[]any{Priced{Name: "a"}, lossy{Priced{Money{250}, "a"}}}, []any{`#{name => a}`, lossy{`#{name => a,cents => 250}`}}, nil},
 	}
 }
@@ -190,17 +244,26 @@ type sample struct {
 
 type sampler struct {
 	*rand.Rand
-	leaves  []leaf
-	isLossy bool // whether a lossy value or term was picked since the last reset
+	leaves []leaf
+	marks
+}
+
+// marks records which kinds of values or terms were picked.
+type marks struct {
+	isLossy, isRestored bool
 }
 
 func (s *sampler) pick(choices []any) any {
-	choice := choices[s.IntN(len(choices))]
-	if l, ok := choice.(lossy); ok {
+	switch choice := choices[s.IntN(len(choices))].(type) {
+	case lossy:
 		s.isLossy = true
-		return l.any
+		return choice.any
+	case restored:
+		s.isRestored = true
+		return choice.any
+	default:
+		return choice
 	}
-	return choice
 }
 
 func (s *sampler) sample(depth int) sample {
@@ -281,7 +344,7 @@ func (s *sampler) pairs(first string, a sample, second string, b sample) string 
 		return fmt.Sprintf("#{<<%q>> => %s}", first, a.term())
 	case 1:
 		list := fmt.Sprintf("[{%s,%s},{%s,%s},", first, a.term(), second, b.term())
-		defer func(isLossy bool) { s.isLossy = isLossy }(s.isLossy) // the repeated key is ignored, so its value can't be lossy
+		defer func(before marks) { s.marks = before }(s.marks) // the repeated key is ignored, so its value doesn't count
 		return list + fmt.Sprintf("{%s,%s}]", first, a.term())
 	}
 	return fmt.Sprintf("#{%s => %s,%s => %s}", first, a.term(), second, b.term())
@@ -320,8 +383,8 @@ func dump(v reflect.Value) string {
 // conversion is the outcome for one value or term.
 type conversion struct {
 	input, result string
-	isLossy       bool
-	err           error
+	marks
+	err error
 }
 
 const failed = "-"
@@ -341,29 +404,30 @@ func convertSamples(t *testing.T) (conversions []conversion, checksum string) {
 	inputs := crc32.NewIEEE()
 	for range 1500 {
 		sample := s.sample(3)
-		s.isLossy = false
+		s.marks = marks{}
 		value := sample.value()
 		var sent any
 		data, err := etf.Marshal(value.Interface())
 		if err == nil {
 			require.NoError(t, etf.Unmarshal(data, &sent))
 		}
-		conversions = append(conversions, conversion{fmt.Sprint("encoding ", sample.typ, " ", dump(value)), etf.Format(sent), s.isLossy, err})
+		conversions = append(conversions, conversion{fmt.Sprint("encoding ", sample.typ, " ", dump(value)), etf.Format(sent), s.marks, err})
 
-		s.isLossy = false
+		s.marks = marks{}
 		text, target := sample.term(), reflect.New(sample.typ)
 		term, err := etf.ParseText(text)
 		require.NoError(t, err)
 		err = etf.Convert(term, target.Interface())
-		conversions = append(conversions, conversion{fmt.Sprint("decoding ", text, " into ", sample.typ), dump(target), s.isLossy, err})
+		conversions = append(conversions, conversion{fmt.Sprint("decoding ", text, " into ", sample.typ), dump(target), s.marks, err})
 		// The names of generic types contain the module path, which changes when the repository is published.
 		fmt.Fprint(inputs, strings.ReplaceAll(sample.typ.String(), reflect.TypeFor[etf.Tuple]().PkgPath(), "etf"), text)
 	}
 	return conversions, fmt.Sprint(inputs.Sum32())
 }
 
-// TestConversionsMatchEarlierReleases expects the same results as release 370c6fcf or, where that release returned an error,
-// as the older release 0274fd8. A conversion that would lose data must fail, whatever those releases did.
+// TestConversionsMatchEarlierReleases expects the same results as release 0685490a, except for the samples that are marked. A
+// conversion that would lose data must fail, whatever the releases did. Other conversions that worked in an older release must
+// still give its result.
 func TestConversionsMatchEarlierReleases(t *testing.T) {
 	conversions, checksum := convertSamples(t)
 	if file := os.Getenv("GONODE_RECORD"); file != "" {
@@ -381,24 +445,30 @@ func TestConversionsMatchEarlierReleases(t *testing.T) {
 		require.Equal(t, checksum, words[0], "the samples have changed; run testdata/releases/record.sh")
 		return words[1:]
 	}
-	older, newer := recorded("0274fd8"), recorded("370c6fcf")
+	oldest, older, latest := recorded("0274fd8"), recorded("370c6fcf"), recorded("0685490a")
 	counts := make(map[string]int)
 	for i, c := range conversions {
-		want, reason := newer[i], "the same as 370c6fcf"
+		expect := func(want, reason string) {
+			counts[reason]++
+			if c.digest() != want {
+				t.Errorf("%s gives %s (error: %v); want %s", c.input, c.result, c.err, reason)
+			}
+		}
 		switch {
 		case c.isLossy:
-			want, reason = failed, "an error instead of lost data"
-		case want == failed && older[i] != failed:
-			want, reason = older[i], "the same as 0274fd8"
-		case want == failed && c.err == nil: // both releases failed, so success is allowed but not required
+			expect(failed, "an error instead of lost data")
 			continue
+		case !c.isRestored:
+			expect(latest[i], "the same as 0685490a")
 		}
-		counts[reason]++
-		if c.digest() != want {
-			t.Errorf("%s gives %s (error: %v); want %s", c.input, c.result, c.err, reason)
+		switch {
+		case older[i] != failed, c.isRestored && latest[i] != failed:
+			expect(older[i], "the same as 370c6fcf")
+		case oldest[i] != failed && !(c.isRestored && c.err != nil):
+			expect(oldest[i], "the same as 0274fd8")
 		}
 	}
 	t.Log(counts)
-	require.Len(t, counts, 3)
+	require.Len(t, counts, 4)
 	require.Greater(t, slices.Min(slices.Collect(maps.Values(counts))), 100, "the samples must cover each case")
 }

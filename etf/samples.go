@@ -67,10 +67,27 @@ func hasOwnFormat(t reflect.Type) bool {
 
 // traits holds what was learned about a struct type by calling its methods on samples. The zero value describes a plain struct.
 type traits struct {
-	data     [][]int         // the indexes of the unexported fields that certainly hold data
-	dataKeys map[string]bool // the map keys that would correspond to those fields
-	flag     *fieldInfo      // a bool field, such as Valid, that is false if the value is NULL; may be nil
-	nullable bool            // a database type with a Valid field; its NULL is converted to and from nil
+	suspects []unexportedField // the unexported fields that hold data, or might because the methods reject the samples
+	writers  []writer          // the methods whose output depends on the suspects, or might
+	dataKeys map[string]bool   // the map keys that would correspond to the suspects
+	flag     *fieldInfo        // a bool field, such as Valid, that is false if the value is NULL; may be nil
+	nullable bool              // a database type with a Valid field; its NULL is converted to and from nil
+}
+
+// writer is a marshaling method of a struct, or of a struct that it embeds.
+type writer struct {
+	owner  []int // the index of the embedded struct that has the method; empty for the struct itself
+	format format
+	use    fieldUse // the most that it does with any unexported field
+}
+
+func (tr *traits) addWriter(w writer) {
+	i := slices.IndexFunc(tr.writers, func(known writer) bool { return known.format == w.format && slices.Equal(known.owner, w.owner) })
+	if i >= 0 {
+		tr.writers[i].use = max(tr.writers[i].use, w.use)
+	} else if w.use != unused {
+		tr.writers = append(tr.writers, w)
+	}
 }
 
 // maxExaminations limits recursion in the traits method. That method calls a type's marshaling methods, which may call back
@@ -99,26 +116,25 @@ func (info *structInfo) traits() *traits {
 // every field that affects the output counts as data, because the samples may not exercise all fields. For example,
 // resource.Quantity stores small numbers, such as our samples, in one field and large numbers in another.
 func (info *structInfo) findData(tr *traits) {
-	var written [][]int
-	isStored := false
-	for _, f := range info.unexported {
-		use := unused
+	uses, most := make([]fieldUse, len(info.unexported)), unused
+	for i, f := range info.unexported {
 		for n := 0; n < len(f.index) && !f.isValue; n++ { // try each embedded struct too, since its methods may not be promoted
-			use = max(use, useOf(structOf(typeAt(info.typ, f.index[:n])), f.index[n:]))
+			t := structOf(typeAt(info.typ, f.index[:n]))
+			for _, format := range formatsOf(t) {
+				use := format.useOf(t, f.index[n:])
+				uses[i] = max(uses[i], use)
+				tr.addWriter(writer{f.index[:n], format, use})
+			}
 		}
-		isStored = isStored || use == stored
-		if f.isValue {
-			tr.data = append(tr.data, f.index)
-		} else if use != unused {
-			written = append(written, f.index)
-		}
-	}
-	if isStored {
-		tr.data = append(tr.data, written...)
+		most = max(most, uses[i])
 	}
 	tr.dataKeys = make(map[string]bool)
-	for _, index := range tr.data {
-		f := info.typ.FieldByIndex(index)
+	for i, u := range info.unexported {
+		if !u.isValue && (uses[i] == unused || most == written) {
+			continue
+		}
+		tr.suspects = append(tr.suspects, u)
+		f := info.typ.FieldByIndex(u.index)
 		tr.dataKeys[snakeCase(f.Name)] = true
 		if f.Anonymous && structOf(f.Type) != nil {
 			for inner := range structOf(f.Type).Fields() {
@@ -126,7 +142,7 @@ func (info *structInfo) findData(tr *traits) {
 			}
 		}
 	}
-	if len(tr.data) > 0 {
+	if len(tr.suspects) > 0 && (most != rejected || reflect.PointerTo(info.typ).Implements(jsonUnmarshalerType)) {
 		zero, _ := jsonOf(reflect.New(info.typ).Elem())
 		object, _ := zero.(map[string]any)
 		for key := range object {
@@ -162,24 +178,25 @@ func (info *structInfo) findNull(tr *traits) {
 type fieldUse int
 
 const (
-	unused  fieldUse = iota // it has no effect, or it only caches the output
-	written                 // it changes the output, but isn't read back
-	stored                  // it is part of the data
+	unused   fieldUse = iota // it has no effect, or it only caches the output
+	written                  // it changes the output, but isn't read back
+	rejected                 // it is unknown, because the methods reject the samples
+	stored                   // it is part of the data
 )
 
-// useOf classifies the field at index by marshaling samples of t with and without that field set, and comparing the output.
-func useOf(t reflect.Type, index []int) (use fieldUse) {
-	if hasResource(t) {
-		return unused
-	}
+// formatsOf returns the formats in which it is safe and meaningful to write a sample or a copy of a value of type t.
+func formatsOf(t reflect.Type) (usable []format) {
+	p := reflect.PointerTo(t)
 	for _, f := range formats {
-		if f != jsonFormat || reflect.PointerTo(t).Implements(f.reader) { // JSON that can't be read back is only for display
-			use = max(use, f.useOf(t, index))
+		// JSON that can't be read back is only for display.
+		if p.Implements(f.writer) && (f != jsonFormat || p.Implements(f.reader)) && !hasResource(t) {
+			usable = append(usable, f)
 		}
 	}
-	return use
+	return usable
 }
 
+// useOf classifies the field at index by marshaling samples of t with and without that field set, and comparing the output.
 func (f format) useOf(t reflect.Type, index []int) (use fieldUse) {
 	for _, fillOthers := range []bool{false, true} {
 		sample := func(isSet bool) reflect.Value {
@@ -197,6 +214,9 @@ func (f format) useOf(t reflect.Type, index []int) (use fieldUse) {
 		with, err := f.write(v)
 		again, _ := f.write(v) // differs if the output is random, as with encryption
 		without, _ := f.write(sample(false))
+		if err != nil && fillOthers {
+			return max(use, rejected)
+		}
 		if err != nil || reflect.DeepEqual(with, without) || !reflect.DeepEqual(with, again) {
 			continue
 		}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"gonode/internal/util/safe"
 )
 
 // A struct is converted without its unexported fields. Whether that loses data depends on its type:
@@ -20,9 +22,10 @@ import (
 //
 //   - A resource.Quantity, which keeps its number in unexported fields, has the same kinds of fields and methods as a struct
 //     that only caches its JSON. Likewise, a field named Valid may or may not be a column's NULL flag. To tell these cases
-//     apart, samples.go calls the methods on a few samples, once per type. It never calls them on the program's values.
-//   - A struct that would be rejected is still converted if its unexported data is zero, as in an unset Quantity. Nothing is
-//     lost then, and programs rely on this. It is the only case in which support depends on the value.
+//     apart, samples.go calls the methods on a few samples, once per type. If the methods reject the samples, as a type
+//     that validates itself does, the unexported fields are suspect too.
+//   - The real value decides whether a struct with suspect fields is rejected. It is sent if those fields are zero, as in an
+//     unset Quantity, or if its methods write the same without them. Nothing is lost then, and programs rely on this.
 
 // unexportedField is a part of a struct that isn't converted, and that may hold data.
 type unexportedField struct {
@@ -104,22 +107,72 @@ func (info *structInfo) checkFlag(v reflect.Value, seen []bool) error {
 	return valueErrorf("%v would be NULL; send a map with all its keys: %s", info.typ, strings.Join(info.names(), ", "))
 }
 
-// hasHiddenData reports whether the struct certainly keeps data in unexported fields.
+// hasHiddenData reports whether the struct has suspect fields.
 func (info *structInfo) hasHiddenData() bool {
-	return len(info.unexported) > 0 && len(info.traits().data) > 0
+	return len(info.unexported) > 0 && len(info.traits().suspects) > 0
 }
 
 // checkSent returns an error if sending the fields of v would lose data.
 func (info *structInfo) checkSent(v reflect.Value) error {
-	for _, index := range info.traits().data {
-		if isSet(v, index) {
-			return unexportedError(info.typ, "keeps")
+	var hasValue, hasSuspect bool
+	for _, f := range info.traits().suspects {
+		if isSet(v, f.index) {
+			hasValue, hasSuspect = hasValue || f.isValue, true
 		}
+	}
+	if hasValue || hasSuspect && info.needsUnexported(addressable(v)) {
+		return unexportedError(info.typ, "keeps")
 	}
 	if info.isExtendable {
 		return checkExtensions(v)
 	}
 	return nil
+}
+
+// needsUnexported writes copies of v with and without its unexported fields, and reports whether the results differ. It
+// clears all those fields, because one that caches the output would hide the loss of the others.
+func (info *structInfo) needsUnexported(v reflect.Value) bool {
+	defer info.comparisons.Add(-1)
+	if info.comparisons.Add(1) > 1 && safe.Inside(writer.differs) { // a marshaling method has called this package
+		return false
+	}
+	return slices.ContainsFunc(info.traits().writers, func(w writer) bool {
+		owner, _ := v.FieldByIndexErr(w.owner)
+		if owner = reflect.Indirect(owner); !owner.IsValid() {
+			return false
+		}
+		with, without := reflect.New(owner.Type()).Elem(), reflect.New(owner.Type()).Elem()
+		with.Set(reflect.NewAt(owner.Type(), owner.Addr().UnsafePointer()).Elem())
+		without.Set(with)
+		for _, f := range info.unexported {
+			if n := len(w.owner); len(f.index) > n && slices.Equal(f.index[:n], w.owner) && isSet(v, f.index) {
+				fieldAt(without, f.index[n:]).SetZero()
+			}
+		}
+		return w.differs(with, without)
+	})
+}
+
+// stableRepeats is how often two outputs must recur before their difference counts. Output that varies, as with encryption
+// or the order of a map, repeats by chance with a probability of at most 1/4.
+const stableRepeats = 32
+
+// differs reports whether w writes a and b differently. If it rejects a, or if its output varies, the samples decide.
+func (w writer) differs(a, b reflect.Value) bool {
+	var first [2]any
+	for i := range stableRepeats {
+		outA, errA := w.format.write(a)
+		outB, errB := w.format.write(b)
+		switch outputs := [2]any{outA, outB}; {
+		case errA != nil, i > 0 && !reflect.DeepEqual(outputs, first):
+			return w.use != rejected
+		case errB == nil && reflect.DeepEqual(outA, outB):
+			return false
+		default:
+			first = outputs
+		}
+	}
+	return true
 }
 
 func isSet(v reflect.Value, index []int) bool {

@@ -5,7 +5,7 @@ set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
-for release in 0274fd8 370c6fcf; do
+for release in 0274fd8 370c6fcf 0685490a; do
 	mkdir "$tmp/$release"
 	git -C "$here/../../.." archive "$release" go.mod go.sum etf internal | tar -x -C "$tmp/$release"
 	rm "$tmp/$release"/etf/*_test.go
