@@ -163,14 +163,16 @@ func (w writer) differs(a, b reflect.Value) bool {
 	for i := range stableRepeats {
 		outA, errA := w.format.write(a)
 		outB, errB := w.format.write(b)
-		switch outputs := [2]any{outA, outB}; {
-		case errA != nil, i > 0 && !reflect.DeepEqual(outputs, first):
-			return w.use != rejected
-		case errB == nil && reflect.DeepEqual(outA, outB):
+		outputs := [2]any{outA, outB}
+		switch {
+		case errA == nil && errB == nil && reflect.DeepEqual(outA, outB):
 			return false
-		default:
-			first = outputs
+		case w.use != rejected:
+			return true
+		case errA != nil, i > 0 && !reflect.DeepEqual(outputs, first):
+			return false
 		}
+		first = outputs
 	}
 	return true
 }
