@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
@@ -141,7 +142,7 @@ func (a *App) warnOnce(format string, args ...any) {
 // `what` names the arguments, as in the usage line. Those named NODE are cleaned in place with input.Clean.
 func Takes(what string, least, most int) cobra.PositionalArgs {
 	words := strings.Fields(what)
-	return func(_ *cobra.Command, args []string) error {
+	return func(cmd *cobra.Command, args []string) error {
 		for i := range args {
 			if words[min(i, len(words)-1)] == "NODE" {
 				args[i] = input.Clean(args[i])
@@ -155,7 +156,11 @@ func Takes(what string, least, most int) cobra.PositionalArgs {
 			}
 			return Usagef("no %s given", missing)
 		case most >= 0 && len(args) > most:
-			return Usagef("unexpected argument %q", args[most])
+			err := Usagef("unexpected argument %q", args[most])
+			if ext := filepath.Ext(args[most]); (ext == ".yaml" || ext == ".yml") && showsFlag(cmd, "config") {
+				return WithHint(err, "use -f %s", args[most])
+			}
+			return err
 		}
 		return nil
 	}

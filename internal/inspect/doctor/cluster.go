@@ -43,7 +43,7 @@ func (d *Doctor) mesh(ctx context.Context, c health.Cluster, via map[string]*sur
 		a := &c.Nodes[i]
 		byName[a.Name] = a
 		if a.Hidden {
-			found = append(found, Finding{Level: LevelNote, Check: "mesh", Subject: a.Name, Cause: causeHidden,
+			found = append(found, Finding{Level: LevelNote, Check: "mesh", Subject: a.Name, Cause: CauseHidden,
 				Text: "it is a hidden node: nodes() doesn't list it, and other nodes don't connect to it automatically"})
 			continue
 		}

@@ -31,7 +31,7 @@ const (
 	causeNotAllowed    = "not_allowed"    // net_kernel:allow/1 doesn't list our name
 	causeNameInUse     = "name_in_use"    // another node has our name
 	causeHandshake     = "handshake"      // any other handshake failure
-	causeHidden        = "hidden"         // hidden nodes aren't listed by nodes()
+	CauseHidden        = "hidden"         // hidden nodes aren't listed by nodes()
 	causeNoBEAM        = "no_beam"        // not an Erlang node, so it can't be queried further
 	causeMeshHole      = "mesh_hole"      // two nodes aren't connected
 	causeConnectAll    = "connect_all"    // a node was started with -connect_all false

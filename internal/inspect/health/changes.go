@@ -20,6 +20,7 @@ type Figures struct {
 	Processes int64     `json:"processes"`
 	Started   time.Time `json:"started"`
 	Version   string    `json:"version,omitempty"` // the name and version of the main application
+	IsGo      bool      `json:"go,omitempty"`      // the node is a Go node
 
 	Parts map[string]int64 `json:"memory_parts,omitempty"` // an Erlang node's memory by type: processes, binaries and ets
 
@@ -39,6 +40,7 @@ func (n *Node) Figures() *Figures {
 		Processes: last.Processes.Used,
 		Started:   last.Started.Truncate(time.Second),
 		Version:   n.product(),
+		IsGo:      n.Foreign,
 		CPUTime:   last.CPU,
 	}
 	if len(last.Services) > 0 {

@@ -100,7 +100,7 @@ func findDaemon(a *cli.App, name string) (*daemon, error) {
 	case name == "" && len(names) == 0:
 		return nil, cli.WithHint(errNoDaemon, "give a node such as a@127.0.0.1, or the address of a gonode run with --http")
 	case name == "":
-		return nil, cli.WithHint(cli.Usagef("several nodes are running on this machine: %s", strings.Join(names, ", ")), "choose one with --name")
+		return nil, cli.WithHint(cli.Usagef("several Go nodes are running on this machine: %s", strings.Join(names, ", ")), "choose one with --name")
 	case running[name] == "":
 		err := cli.WithCode(cli.ExitUnreachable, fmt.Errorf("the current user is not running a node named %s on this machine", name))
 		return nil, cli.WithHint(err, "running: %s", cmp.Or(strings.Join(names, ", "), "none"))

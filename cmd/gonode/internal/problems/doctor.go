@@ -89,6 +89,15 @@ func addErrorFlags(fs *pflag.FlagSet, cfg *survey.Config) {
 // summaries are the checks whose results are printed even if they pass.
 var summaries = []string{"ping", "mesh", "handshake", "kubernetes", "multicast", "health", "host"}
 
+// isNotable reports whether a finding is printed without -o wide. A hidden node is usually a tool, such as a remote shell or
+// gonode open, so it is only mentioned if it is one of the targets.
+func isNotable(f doctor.Finding, targets []string) bool {
+	if f.Cause == doctor.CauseHidden {
+		return slices.Contains(targets, f.Subject)
+	}
+	return f.Level != doctor.LevelOK || slices.Contains(summaries, f.Check)
+}
+
 // run prints all findings and returns the first problem.
 func (f *doctorFlags) run(ctx context.Context, a *cli.App, fs *pflag.FlagSet, targets []string) error {
 	found, err := f.examine(ctx, a, fs, targets)
@@ -106,8 +115,7 @@ func (f *doctorFlags) run(ctx context.Context, a *cli.App, fs *pflag.FlagSet, ta
 		if one.Level == doctor.LevelBad && first == nil {
 			first = &cli.ReportedError{Err: cli.WithCode(one.Exit, fmt.Errorf("%s", health.Printable(one.Text)))}
 		}
-		isSummary := slices.Contains(summaries, one.Check)
-		if p.Format != output.Table || one.Level != doctor.LevelOK || isSummary {
+		if p.Format != output.Table || isNotable(one, targets) {
 			shown = append(shown, one)
 		}
 	}
@@ -215,6 +223,23 @@ func withExitCode(f doctor.Finding) doctor.Finding {
 	return f
 }
 
+// wrap puts each sentence on its own indented line, and breaks long ones after a comma.
+func wrap(text string) string {
+	const width = 100
+	var lines []string
+	for _, sentence := range strings.SplitAfter(text, ". ") {
+		for len(sentence) > width {
+			end := strings.LastIndex(sentence[:width], ", ")
+			if end < 0 {
+				break
+			}
+			lines, sentence = append(lines, sentence[:end+1]), sentence[end+2:]
+		}
+		lines = append(lines, strings.TrimSpace(sentence))
+	}
+	return strings.Join(lines, "\n     ")
+}
+
 func findingView() output.View[doctor.Finding] {
 	styles := map[string]output.Style{doctor.LevelOK: output.Good, doctor.LevelWarn: output.Warn, doctor.LevelBad: output.Bad}
 	return output.View[doctor.Finding]{
@@ -224,7 +249,11 @@ func findingView() output.View[doctor.Finding] {
 			if f.Subject != "" {
 				text += " " + health.Printable(f.Subject)
 			}
-			text += ": " + health.Printable(f.Text)
+			if f.Check == "health" && f.Level == doctor.LevelOK {
+				text += ": " + wrap(health.Printable(f.Text))
+			} else {
+				text += ": " + health.Printable(f.Text)
+			}
 			if f.Cause != "" {
 				text += " [" + f.Cause + "]"
 			}

@@ -87,6 +87,13 @@ function put(target, children) {
   if (focused) [...target.querySelectorAll("a")].find(a => a.getAttribute("href") === focused)?.focus({ preventScroll: true })
 }
 
+function kindOf(m) {
+  if (m.status !== "up") return "missing"
+  if (m.kind === "hidden") return "hidden"
+  if (m.kind === "self" || m.figures?.go) return "Go"
+  return m.otp_release ? "Erlang" : "other"
+}
+
 function show() {
   document.body.classList.toggle("lost", lost !== undefined)
   const bad = cluster?.problems.length ?? 0
@@ -100,7 +107,7 @@ function show() {
   $("state").textContent = bad ? `${bad} problem${bad > 1 ? "s" : ""}` : ""
   document.title = (bad ? `⚠ ${bad} · ` : "") + cluster.node
   const count = cluster.members.length
-  const kinds = [...Map.groupBy(cluster.members, m => m.status !== "up" ? "missing" : m.kind === "hidden" ? "hidden" : m.otp_release ? "Erlang" : "other")]
+  const kinds = [...Map.groupBy(cluster.members, kindOf)]
   const oldest = Math.min(Date.parse(cluster.asked), ...cluster.members.map(m => Date.parse(m.figures?.sampled ?? cluster.asked)))
   $("summary").textContent = [
     `${count} node${count === 1 ? "" : "s"}` + (kinds.length > 1 ? ` (${kinds.map(([kind, all]) => `${all.length} ${kind}`).join(", ")})` : ""),
@@ -119,8 +126,9 @@ function show() {
     element("li", {}, element("time", { datetime: change.time }, clock(change.time)), element("a", { href: linkTo(change.nodes?.[0] ?? "") }, change.text))))
   showInside(now)
   list()
-  put($("calls").querySelector("tbody"), callRows(cluster.calls ?? []).map(callRow))
-  $("calls").hidden = (cluster.calls ?? []).length === 0
+  const calls = (cluster.calls ?? []).filter(c => c.name !== "gonode:figures/0") // leave out the dashboard's own polling
+  put($("calls").querySelector("tbody"), callRows(calls).map(callRow))
+  $("calls").hidden = calls.length === 0
 }
 
 function showInside(now) {
@@ -158,6 +166,7 @@ function list() {
   const value = m => order === undefined ? worst.has(m.node) + 2 * (m.status !== "up") : m.figures && columns[order][1](m.figures) || 0
   const rows = cluster.members.filter(m => !found || found.has(m.node)).toSorted((a, b) => value(b) - value(a))
   put($("members").querySelector("tbody"), rows.map(row))
+  $("members").classList.toggle("no-versions", !cluster.members.some(m => m.figures?.version))
 }
 
 function row(m) {
