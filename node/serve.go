@@ -66,9 +66,9 @@ type Method struct {
 	Timeout time.Duration
 
 	// Workers gives the function its own pool of workers, so that slow calls do not delay other functions. If zero, the
-	// function shares the service's workers. An open stream or upload does not occupy a shared worker, but it does
-	// occupy a worker in the function's own pool, so Workers limits how many can be open. At that limit, new uploads
-	// wait, and calls that would open a stream receive {:error, :overloaded}.
+	// function shares the service's workers. An open stream or upload occupies a worker in the function's own pool,
+	// so Workers limits how many can be open. At that limit, new uploads wait, and calls that would open a stream
+	// receive {:error, :overloaded}.
 	Workers int
 
 	// Repeatable declares that it is safe to run the function twice for one call. If the connection is lost during
@@ -132,9 +132,9 @@ type Method struct {
 //
 // If an uploaded item cannot be decoded into T, the iterator yields an error, and the function may continue with the
 // next item. If the function returns that error, the caller receives {:error, {:badarg, text}}. If the program freezes
-// during fast uploads, Erlang suspends all processes that send to this node, so their timeouts fire late. With
-// Workers(1), functions can't return streams. An uploaded item must fit within Config.MaxFrame. For an io.Reader, the
-// generated module splits larger binaries.
+// during fast uploads, Erlang suspends all processes that send to this node, so their timeouts fire late; new calls from
+// a generated module go to its other servers, if it has any. With Workers(1), functions can't return streams. An
+// uploaded item must fit within Config.MaxFrame. For an io.Reader, the generated module splits larger binaries.
 //
 // If a Read is still blocked 100 ms after the context was canceled, Close is called concurrently to interrupt it.
 // [Middleware] wraps the whole stream. It can replace an error, but it can't turn one into a normal end, or call the
@@ -157,22 +157,20 @@ type ServeOption func(*service)
 // service holds the options of a service. The alias exists because this name appears in the public type ServeOption.
 type service = serve.Options
 
-const (
-	defaultWorkers = 100
-	defaultQueue   = 1000
-)
+const defaultQueue = 1000
 
 // serveOptions applies opts to the defaults.
 func serveOptions(opts []ServeOption) serve.Options {
-	options := serve.Options{Workers: defaultWorkers, Queue: defaultQueue}
+	options := serve.Options{Queue: defaultQueue}
 	for _, opt := range opts {
 		opt(&options)
 	}
 	return options
 }
 
-// Workers limits the number of calls that run concurrently. The default is 100. Open streams and uploads don't count,
-// unless the limit is 1. With a limit of 1, a call from the service to itself fails immediately, because it would deadlock.
+// Workers limits the number of calls that run concurrently, including uploads. Without this option, the limit is 100, and
+// open uploads don't count. A stream that a function has returned never counts. With a limit of 1, a call from the service
+// to itself fails immediately, because it would deadlock.
 func Workers(limit int) ServeOption { return func(s *service) { s.Workers = max(limit, 1) } }
 
 // Queue limits the number of calls that can wait for a worker. The default is 1000. Further calls immediately receive

@@ -23,12 +23,12 @@ import (
 
 func discard(file io.Reader) (int64, error) { return io.Copy(io.Discard, file) }
 
-func TestOpenUploadsHoldNoSharedWorker(t *testing.T) {
+func TestOpenUploadsHoldNoWorkerByDefault(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, elixir := nodetest.Pair(t)
-		require.NoError(t, node.ServeMethods(n, "imports", node.Methods{"size(file)": discard, "ping": func() {}}, node.Workers(2)))
+		require.NoError(t, node.ServeMethods(n, "imports", node.Methods{"size(file)": discard, "ping": func() {}}))
 		var uploads []gen.PID
-		for range 20 {
+		for range 120 {
 			uploads = append(uploads, openUpload(elixir, "size"))
 		}
 		elixir.Call("imports", `:ping`).Returns(`:ok`)
@@ -38,6 +38,25 @@ func TestOpenUploadsHoldNoSharedWorker(t *testing.T) {
 			elixir.Call(pid, `:eof`).Returns(`{:ok, 0}`)
 		}
 	})
+}
+
+func TestWorkersLimitsOpenUploads(t *testing.T) {
+	for _, workers := range []int{2, 100} { // 100 is also the default
+		synctest.Test(t, func(t *testing.T) {
+			n, elixir := nodetest.Pair(t)
+			require.NoError(t, node.ServeMethods(n, "imports", node.Methods{"size(file)": discard}, node.Workers(workers)))
+			var last gen.PID
+			for range workers {
+				last = openUpload(elixir, "size")
+			}
+			next := elixir.Async("imports", `{:size, :upload}`)
+			synctest.Wait()
+			require.Equal(t, workers, n.Stats().Services["imports"].Running)
+			require.Equal(t, 1, n.Stats().Services["imports"].Waiting)
+			elixir.Call(last, `:eof`).Returns(`{:ok, 0}`)
+			next.Await().Returns(`{:upload, _, _}`)
+		})
+	}
 }
 
 // Here, an exclusive worker means either a function's dedicated worker or the only worker of a service.
@@ -152,7 +171,7 @@ func TestStreamsBeyondLimitAreRefusedAtOnce(t *testing.T) {
 		require.NoError(t, node.ServeMethods(n, "imports", node.Methods{
 			"wait(file)": func(ctx context.Context, _ io.Reader) { <-ctx.Done(); cleanUp() },
 			"ping":       func() {},
-		}, node.Workers(2)))
+		}, node.Workers(3)))
 		require.NoError(t, elixir.Node.Exit(gen.PID{}, openUpload(elixir, "wait"), gen.Atom("shutdown")))
 		successor := elixir.Async("imports", `{:wait, :upload}`)
 		synctest.Wait()

@@ -242,9 +242,8 @@ func (s *serviceProcess) streamClosed(t *task) {
 	s.schedule.streamClosed(t)
 }
 
-// addStream records that a stream has been opened, and frees its worker, except in two cases. A dedicated worker stays
-// occupied so that Method.Workers limits the number of open streams. The worker of a single-worker service stays
-// occupied because the service's functions must run one at a time.
+// addStream records that a stream has been opened, and frees its worker, unless the program has set a limit that applies
+// to the stream: Method.Workers limits downloads and uploads, and Options.Workers limits uploads.
 func (s *serviceProcess) addStream(st *stream) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -254,7 +253,7 @@ func (s *serviceProcess) addStream(st *stream) {
 	if t.ctx.Err() == nil {
 		s.latest[t.from()] = st
 	}
-	if t.pool == nil && s.workers > 1 {
+	if t.pool == nil && (t.method.isStream || !s.limitsUploads) {
 		s.schedule.end(t)
 		s.startWorkers()
 	}

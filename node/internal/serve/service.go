@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"reflect"
@@ -38,15 +39,19 @@ type service struct {
 	queue   int
 	warned  atomic.Bool // the warning about a missing OnMessage handler has been logged
 
+	limitsUploads bool // the program has set the number of workers, so an open upload keeps its worker
+
 	warnedAt atomic.Int64 // Unix time of the last warning from logForwardedError
 
 	methods   map[gen.Atom]*method // nil for a service with one function
 	castsOnly bool                 // there is no OnMessage handler, so s.message accepts only casts to methods
 }
 
-// Options configure a service. Package node documents them, and sets the defaults.
+const defaultWorkers = 100
+
+// Options configure a service. Package node documents them.
 type Options struct {
-	Workers int           // calls that may run concurrently; at least 1
+	Workers int           // calls that may run concurrently, or 0 if the program has set no limit
 	Queue   int           // calls that may wait for a worker
 	OnStart func(gen.PID) // may be nil
 	Strict  bool          // unknown fields in requests and messages are errors
@@ -105,8 +110,10 @@ func newService(r *Registry, name string, opts Options) *service {
 		types:    opts.messageTypes,
 		strict:   opts.Strict,
 		meter:    r.cfg.Processes.Services.Of(name),
-		workers:  opts.Workers,
+		workers:  cmp.Or(opts.Workers, defaultWorkers),
 		queue:    opts.Queue,
+
+		limitsUploads: opts.Workers > 0,
 	}
 	if opts.onMessage != nil {
 		s.message = func(ctx context.Context, m *process.Message) error { return opts.onMessage(ctx, s, m) }
