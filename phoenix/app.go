@@ -47,18 +47,24 @@ func (a *App) PubSub(name string) *PubSub {
 	return ps
 }
 
-// nodes returns the other nodes that run a PubSub, in alphabetical order.
+// nodes returns the other nodes that run a PubSub, beginning with the one that has been connected longest. A node
+// that has just started doesn't know the presences on the other nodes yet.
 func (a *App) nodes() []string {
-	var names []string
+	hasPubSub := make(map[string]bool)
 	for _, group := range a.scope.Groups() {
 		for _, pid := range a.scope.Members(group) {
-			if a.isElsewhere(pid) {
-				names = append(names, string(pid.Node))
-			}
+			hasPubSub[string(pid.Node)] = true
 		}
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	peers := a.node.Nodes()
+	slices.SortStableFunc(peers, func(x, y node.Peer) int { return x.Since.Compare(y.Since) })
+	var names []string
+	for _, peer := range peers {
+		if hasPubSub[peer.Name] {
+			names = append(names, peer.Name)
+		}
+	}
+	return names
 }
 
 func (a *App) isElsewhere(pid gen.PID) bool { return string(pid.Node) != a.node.Name() }

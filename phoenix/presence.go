@@ -15,8 +15,8 @@ import (
 )
 
 // Presence represents an application's Phoenix.Presence. Its methods are safe for concurrent use, and call the Presence
-// module on one of the connected nodes. If no connected node runs the Presence, Track waits for one, and List returns
-// an error that wraps [ErrNoNodes].
+// module on the node that has been connected longest, of those that run it. If there is no such node, Track waits for
+// one, and List returns an error that wraps [ErrNoNodes].
 type Presence struct {
 	app    *App
 	module string

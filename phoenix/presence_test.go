@@ -5,6 +5,7 @@ import (
 	"maps"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"ergo.services/ergo/gen"
@@ -12,6 +13,7 @@ import (
 
 	"gonode/etf"
 	"gonode/node"
+	"gonode/node/nodetest"
 )
 
 // fakePresence imitates the module MyAppWeb.Presence on a Go node.
@@ -49,6 +51,28 @@ func (p *fakePresence) list(string) map[string]any {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return maps.Clone(p.present)
+}
+
+func TestPresenceListsFromNodeThatHasBeenConnectedLongest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.Start(t)
+		presence := open(t, n).Presence("MyAppWeb.Presence")
+		var peers [2]*nodetest.Peer
+		for i := range peers {
+			peers[i] = nodetest.NewPeer(t, n)
+			require.NoError(t, open(t, peers[i].Node).PubSub("MyApp.PubSub").Subscribe(t.Context(), "room").Err())
+			require.NoError(t, peers[i].Node.Export("Elixir.MyAppWeb.Presence", "list", func(string) int { return i }))
+		}
+		for i, peer := range peers {
+			time.Sleep(time.Second)
+			peer.Disconnect()
+			peer.Reconnect()
+			synctest.Wait()
+			var listedBy int
+			require.NoError(t, presence.List(t.Context(), "room", &listedBy))
+			require.Equal(t, 1-i, listedBy)
+		}
+	})
 }
 
 // TestPresenceEntryIsRestoredAfterItsProcessExits shows that an entry is restored with its last metadata when the process
