@@ -9,6 +9,9 @@ defmodule Gonode.Servers do
 
   A node that hangs or has lost power stays connected for about a minute. After a timeout, a
   process therefore pings the node, and the other servers are used for as long as it waits.
+
+  The connection to such a node may also fill up. Erlang then suspends every process that sends a
+  message, a monitor or an exit signal to the node, and no timeout ends that wait.
   """
 
   alias Gonode.Deadline
@@ -48,6 +51,38 @@ defmodule Gonode.Servers do
     end
   end
 
+  @doc "Returns whether a request to a server would suspend the caller. This doesn't block."
+  @spec full?(t()) :: boolean()
+  def full?(server), do: probe(node_of(server), [:nosuspend]) == :nosuspend
+
+  @doc """
+  Returns the first of the servers whose connection is no longer full, or `nil`.
+
+  This waits for up to a second, but leaves half of the time for other servers.
+  """
+  @spec await_room([t()], Deadline.t()) :: t() | nil
+  def await_room(servers, deadline) do
+    senders =
+      Map.new(servers, fn server ->
+        {pid, ref} = spawn_monitor(fn -> probe(node_of(server), []) end)
+        {ref, {pid, server}}
+      end)
+
+    first =
+      receive do
+        {:DOWN, ref, _, _, _} when is_map_key(senders, ref) -> elem(senders[ref], 1)
+      after
+        patience(deadline) -> nil
+      end
+
+    for {ref, {pid, _server}} <- senders do
+      Process.demonitor(ref, [:flush])
+      Process.exit(pid, :kill)
+    end
+
+    first
+  end
+
   @doc "Pings the node of a server in the background, unless a ping is in progress."
   @spec start_ping(Settings.client(), t()) :: :ok
   def start_ping(client, server), do: start_ping(client, node_of(server), @ping_wait)
@@ -62,9 +97,8 @@ defmodule Gonode.Servers do
     with pid when is_pid(pid) <- Process.whereis(ping(client, node_of(server))),
          {:dictionary, dictionary} <- Process.info(pid, :dictionary) do
       wait = Deadline.remaining(dictionary[:wait_until] || Deadline.new(@ping_wait))
-      half = div(min(Deadline.remaining(deadline), 2 * @ping_wait), 2)
       ref = Process.monitor(pid)
-      responded? = down?(ref, min(wait, half))
+      responded? = down?(ref, min(wait, patience(deadline)))
       Process.demonitor(ref, [:flush])
       responded? and connected?(node_of(server))
     else
@@ -148,6 +182,12 @@ defmodule Gonode.Servers do
     :ok
   end
 
+  # On Go and Erlang nodes, rex ignores this message. One for an unknown name would count as lost.
+  defp probe(node, _options) when node == node(), do: :ok
+  defp probe(node, options), do: :erlang.send({:rex, node}, :probe, [:noconnect | options])
+
+  defp patience(deadline), do: div(min(Deadline.remaining(deadline), 2 * @ping_wait), 2)
+
   defp down?(ref, timeout) do
     receive do
       {:DOWN, ^ref, _, _, _} -> true
@@ -191,6 +231,7 @@ defmodule Gonode.Servers do
   defp diagnose_node(client, node) do
     cond do
       Process.whereis(ping(client, node)) -> "#{node} has not responded since a timeout"
+      probe(node, [:nosuspend]) == :nosuspend -> "the connection to #{node} is full"
       connected?(node) -> "#{node} is connected, but this service is not running on it"
       child?(client, node) -> child_not_running(client)
       not Node.alive?() -> "this node has no name"

@@ -67,21 +67,35 @@ defmodule Gonode.Transport do
     configured = Settings.servers!(call.client, call.servers)
     ordered = Servers.order(configured)
 
-    case try_each(ordered, %{call | has_alternatives: length(ordered) > 1}, :unavailable) do
+    case try_each(ordered, [], %{call | has_alternatives: length(ordered) > 1}, :unavailable) do
       {{:reply, reply}, _call} -> reply
       {:overloaded, _call} -> {:error, :overloaded}
       {:unavailable, call} -> retry(configured, call)
     end
   end
 
-  defp try_each([], call, outcome), do: {outcome, call}
+  # Servers with a full connection are set aside. They are tried last, as soon as they have room.
+  defp try_each([], [], call, outcome), do: {outcome, call}
 
-  defp try_each([server | others], call, outcome) do
+  defp try_each([], full, call, outcome) do
+    case Servers.await_room(full, call.deadline) do
+      nil -> {outcome, call}
+      server -> try_one(server, [], List.delete(full, server), call, outcome)
+    end
+  end
+
+  defp try_each([server | others], full, call, outcome) do
+    if call.has_alternatives and Servers.full?(server),
+      do: try_each(others, [server | full], call, outcome),
+      else: try_one(server, others, full, call, outcome)
+  end
+
+  defp try_one(server, others, full, call, outcome) do
     case if(available?(server, call), do: deliver(server, call), else: :unavailable) do
-      {:reply, {:error, :overloaded}} -> try_each(others, call, :overloaded)
+      {:reply, {:error, :overloaded}} -> try_each(others, full, call, :overloaded)
       {:reply, reply} -> {{:reply, reply}, call}
-      :unavailable -> try_each(others, call, outcome)
-      :lost -> try_each(others, restart_waiting(call), outcome)
+      :unavailable -> try_each(others, full, call, outcome)
+      :lost -> try_each(others, full, restart_waiting(call), outcome)
     end
   end
 

@@ -528,21 +528,35 @@ defmodule MyShop.Odd.Gonode.Transport do
     configured = Settings.servers!(call.client, call.servers)
     ordered = Servers.order(configured)
 
-    case try_each(ordered, %{call | has_alternatives: length(ordered) > 1}, :unavailable) do
+    case try_each(ordered, [], %{call | has_alternatives: length(ordered) > 1}, :unavailable) do
       {{:reply, reply}, _call} -> reply
       {:overloaded, _call} -> {:error, :overloaded}
       {:unavailable, call} -> retry(configured, call)
     end
   end
 
-  defp try_each([], call, outcome), do: {outcome, call}
+  # Servers with a full connection are set aside. They are tried last, as soon as they have room.
+  defp try_each([], [], call, outcome), do: {outcome, call}
 
-  defp try_each([server | others], call, outcome) do
+  defp try_each([], full, call, outcome) do
+    case Servers.await_room(full, call.deadline) do
+      nil -> {outcome, call}
+      server -> try_one(server, [], List.delete(full, server), call, outcome)
+    end
+  end
+
+  defp try_each([server | others], full, call, outcome) do
+    if call.has_alternatives and Servers.full?(server),
+      do: try_each(others, [server | full], call, outcome),
+      else: try_one(server, others, full, call, outcome)
+  end
+
+  defp try_one(server, others, full, call, outcome) do
     case if(available?(server, call), do: deliver(server, call), else: :unavailable) do
-      {:reply, {:error, :overloaded}} -> try_each(others, call, :overloaded)
+      {:reply, {:error, :overloaded}} -> try_each(others, full, call, :overloaded)
       {:reply, reply} -> {{:reply, reply}, call}
-      :unavailable -> try_each(others, call, outcome)
-      :lost -> try_each(others, restart_waiting(call), outcome)
+      :unavailable -> try_each(others, full, call, outcome)
+      :lost -> try_each(others, full, restart_waiting(call), outcome)
     end
   end
 
@@ -788,6 +802,32 @@ defmodule MyShop.Odd.Gonode.Servers do
     end
   end
 
+  @spec full?(t()) :: boolean()
+  def full?(server), do: probe(node_of(server), [:nosuspend]) == :nosuspend
+
+  @spec await_room([t()], Deadline.t()) :: t() | nil
+  def await_room(servers, deadline) do
+    senders =
+      Map.new(servers, fn server ->
+        {pid, ref} = spawn_monitor(fn -> probe(node_of(server), []) end)
+        {ref, {pid, server}}
+      end)
+
+    first =
+      receive do
+        {:DOWN, ref, _, _, _} when is_map_key(senders, ref) -> elem(senders[ref], 1)
+      after
+        patience(deadline) -> nil
+      end
+
+    for {ref, {pid, _server}} <- senders do
+      Process.demonitor(ref, [:flush])
+      Process.exit(pid, :kill)
+    end
+
+    first
+  end
+
   @spec start_ping(Settings.client(), t()) :: :ok
   def start_ping(client, server), do: start_ping(client, node_of(server), @ping_wait)
 
@@ -796,9 +836,8 @@ defmodule MyShop.Odd.Gonode.Servers do
     with pid when is_pid(pid) <- Process.whereis(ping(client, node_of(server))),
          {:dictionary, dictionary} <- Process.info(pid, :dictionary) do
       wait = Deadline.remaining(dictionary[:wait_until] || Deadline.new(@ping_wait))
-      half = div(min(Deadline.remaining(deadline), 2 * @ping_wait), 2)
       ref = Process.monitor(pid)
-      responded? = down?(ref, min(wait, half))
+      responded? = down?(ref, min(wait, patience(deadline)))
       Process.demonitor(ref, [:flush])
       responded? and connected?(node_of(server))
     else
@@ -875,6 +914,12 @@ defmodule MyShop.Odd.Gonode.Servers do
     :ok
   end
 
+  # On Go and Erlang nodes, rex ignores this message. One for an unknown name would count as lost.
+  defp probe(node, _options) when node == node(), do: :ok
+  defp probe(node, options), do: :erlang.send({:rex, node}, :probe, [:noconnect | options])
+
+  defp patience(deadline), do: div(min(Deadline.remaining(deadline), 2 * @ping_wait), 2)
+
   defp down?(ref, timeout) do
     receive do
       {:DOWN, ^ref, _, _, _} -> true
@@ -918,6 +963,7 @@ defmodule MyShop.Odd.Gonode.Servers do
   defp diagnose_node(client, node) do
     cond do
       Process.whereis(ping(client, node)) -> "#{node} has not responded since a timeout"
+      probe(node, [:nosuspend]) == :nosuspend -> "the connection to #{node} is full"
       connected?(node) -> "#{node} is connected, but this service is not running on it"
       child?(client, node) -> child_not_running(client)
       not Node.alive?() -> "this node has no name"
