@@ -59,6 +59,24 @@ func TestWorkersLimitsOpenUploads(t *testing.T) {
 	}
 }
 
+func TestFunctionWithOwnWorkersDelaysNoOtherCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, elixir := nodetest.Pair(t)
+		report := node.Method{Func: func(ctx context.Context) { <-ctx.Done() }, Workers: 1}
+		require.NoError(t, node.ServeMethods(n, "jobs", node.Methods{"report": report, "ping": func() {}}, node.Workers(2)))
+		var reports []*nodetest.Task
+		for range 3 {
+			reports = append(reports, elixir.Async("jobs", `:report`))
+		}
+		synctest.Wait()
+		require.Equal(t, 2, n.Stats().Services["jobs"].Waiting)
+		elixir.Call("jobs", `:ping`, time.Second).Returns(`:ok`)
+		for _, report := range reports {
+			report.Await().Exits(`:timeout`)
+		}
+	})
+}
+
 // Here, an exclusive worker means either a function's dedicated worker or the only worker of a service.
 func TestUploadHoldsExclusiveWorkerUntilItReturns(t *testing.T) {
 	for name, workers := range map[string]struct{ service, function int }{"of the service": {1, 0}, "of the function": {100, 1}} {

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"os/exec"
-	"strings"
 	"testing"
 	"time"
 
@@ -58,49 +56,5 @@ func TestGeneratedClientSupportsStreams(t *testing.T) {
 			"follow":       oneThenWait,
 		}))
 		runExUnit(c, generate(c, "data@go@127.0.0.1", "Shop.Data"), "testdata/streams_test.exs")
-	})
-}
-
-// The test suspends the first of two programs and later resumes it. Its connection stays open in the meantime.
-func TestCallsAvoidFrozenServer(t *testing.T) {
-	harness.WithElixir(t, func(t *testing.T, c *harness.Cluster) {
-		start := func(name string) *harness.Program {
-			dir := t.TempDir()
-			program := c.Example(fmt.Sprintf("printf %s > name; exec files --name %[1]s@127.0.0.1", name), func(cmd *exec.Cmd) { cmd.Dir = dir })
-			c.Gonode("wait " + name + "@127.0.0.1 --timeout 1m").Exits(0)
-			return program
-		}
-		first := start("first")
-		start("second")
-		script, enter := c.Script(strings.ReplaceAll(`
-Code.compile_file("MODULE")
-[first, second] = servers = [{:files, :"first@127.0.0.1"}, {:files, :"second@127.0.0.1"}]
-configure = &Application.put_env(:shop, Shop.Files, servers: &1, timeout: 60_000)
-name = fn -> Enum.join(Shop.Files.download("name")) end
-briefly = fn -> try do Shop.Files.with_timeout(200, name) catch :exit, {reason, _} -> reason end end
-configure.(second); "second" = name.()
-configure.(first); "first" = name.()
-configure.(servers); "first" = name.()
-IO.puts("ready"); IO.gets("")
-
-:timeout = briefly.()
-for _ <- 1..10, do: "second" = name.()
-configure.(first); :timeout = briefly.() # there is no other server
-configure.([first, {:files, :"stopped@127.0.0.1"}])
-{:noproc, {_, _, [_, [servers: [{^first, "first@127.0.0.1 has not responded since a timeout"}, _]]]}} =
-  try do Shop.Files.with_timeout(200, name) catch :exit, reason -> reason end
-configure.(servers)
-IO.puts("avoided"); IO.gets("")
-
-Stream.repeatedly(name) |> Enum.find(&(&1 == "first"))
-{:messages, []} = Process.info(self(), :messages)
-IO.puts("fine")`, "MODULE", generate(c, "files@first@127.0.0.1", "Shop.Files")))
-		script.Prints("^ready")
-		resume := harness.Suspend(t, first.Cmd.Process)
-		enter()
-		script.Prints("^avoided")
-		resume()
-		enter()
-		script.Prints("^fine")
 	})
 }

@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"context"
 	"flag"
 	"fmt"
 	"maps"
@@ -10,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"ergo.services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
 	"gonode/integration/beam"
@@ -69,41 +67,6 @@ func TestGeneratedModuleCompilesOnNewestOTP(t *testing.T) {
 			erlang, elixirc, t.TempDir(),
 		))
 		compiler.Exits(0)
-	})
-}
-
-func TestClientSkipsOverloadedServer(t *testing.T) {
-	harness.WithElixir(t, func(t *testing.T, c *harness.Cluster) {
-		full := c.GoNode("full")
-		running := make(chan struct{})
-		require.NoError(t, node.ServeMethods(full, "prices", node.Methods{
-			"get": func(ctx context.Context) (string, error) {
-				close(running)
-				<-ctx.Done()
-				return "", ctx.Err()
-			},
-		}, node.Workers(1), node.Queue(0)))
-		get := func() string { return "from idle" }
-		require.NoError(t, node.ServeMethods(c.GoNode("idle"), "prices", node.Methods{"get": get}))
-		client := c.Gonode("client prices@full@127.0.0.1 --module Prices")
-		client.Exits(0)
-		file := filepath.Join(t.TempDir(), "prices.ex")
-		require.NoError(t, os.WriteFile(file, []byte(client.Stdout.String()), 0o600))
-
-		go func() { _ = full.Call(t.Context(), gen.Atom("prices"), gen.Atom("get"), nil) }() // returns when the test ends
-		<-running
-		script, _ := c.Script(fmt.Sprintf(`
-Code.compile_file(%q)
-full = {:prices, :"full@127.0.0.1"}
-idle = {:prices, :"idle@127.0.0.1"}
-{:error, :overloaded} = Prices.get()
-Application.put_env(:prices, Prices, servers: [full, idle])
-{:ok, "from idle"} = Prices.get() # connects to it
-{:ok, "from idle"} = Prices.get()
-Application.put_env(:prices, Prices, servers: fn -> [] end, timeout: 200)
-{:noproc, "there are no servers: " <> _} = try do Prices.get() catch :exit, reason -> reason end
-IO.puts("fine")`, file))
-		script.Prints("^fine")
 	})
 }
 

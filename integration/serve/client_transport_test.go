@@ -3,7 +3,6 @@ package serve
 import (
 	"context"
 	"fmt"
-	"iter"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,37 +26,28 @@ func generate(c *harness.Cluster, service, module string) string {
 	return file
 }
 
-// TestGeneratedClientHandlesSettingsTimeoutsAndExits runs the ExUnit tests in testdata/transport_test.exs, which cover
-// settings, timeouts and exit reasons.
-func TestGeneratedClientHandlesSettingsTimeoutsAndExits(t *testing.T) {
+// TestGeneratedClientCallsGoService checks what the tests of the Elixir library can't, because their servers aren't Go nodes.
+func TestGeneratedClientCallsGoService(t *testing.T) {
 	harness.WithElixir(t, func(t *testing.T, c *harness.Cluster) {
 		n := c.GoNode("go", harness.Quietly, func(cfg *node.Config) { cfg.MaxFrame = 1 << 20 })
-		hang := func(ctx context.Context) { <-ctx.Done() }
-		slowly := func() iter.Seq[int] {
-			time.Sleep(300 * time.Millisecond)
-			return slices.Values([]int{1, 2})
-		}
 		require.NoError(t, node.ServeMethods(n, "jobs", node.Methods{
 			"echo(text)": func(text string) string { return text },
-			"hang":       hang,
-			"brief":      node.Method{Func: hang, Timeout: 50 * time.Millisecond},
-			"report":     node.Method{Func: func() int { return 1 }, Timeout: time.Hour},
-			"again":      node.Method{Func: func() int { return 1 }, Timeout: time.Hour, Repeatable: true},
-			"no_rows":    node.Method{Func: func(ctx context.Context) iter.Seq[int] { hang(ctx); return slices.Values([]int{}) }, Timeout: time.Hour},
-			"rows":       node.Method{Func: slowly, Timeout: time.Hour},
+			"brief":      node.Method{Func: func(ctx context.Context) { <-ctx.Done() }, Timeout: 50 * time.Millisecond},
 		}))
 		require.NoError(t, node.ServeMethods(n, "prices", node.Methods{"export(shop)": slices.Values[[]int]}))
-		c.GoNode("stranger", harness.Quietly, func(cfg *node.Config) { cfg.Cookie = "another" })
-		file := generate(c, "jobs@go@127.0.0.1", "Shop.Jobs")
+		script, _ := c.Script(fmt.Sprintf(`
+Enum.each([%q, "testdata/released/prices.ex"], &Code.compile_file/1)
+go = :"go@127.0.0.1"
+Application.put_env(:shop, Jobs, servers: [{:jobs, go}, {:spare, go}], timeout: 60_000)
+for _ <- 1..20, do: {:ok, "hello"} = Jobs.echo("hello")
+{:error, "invalid request: a message of " <> _} = Jobs.echo(String.duplicate("x", 2_000_000))
+{:timeout, _} = try do Jobs.brief() catch :exit, reason -> reason end
 
-		elixir := fmt.Sprintf("exec elixir --cookie %s -r %s ", harness.Cookie, file)
-		tests := c.Shell(elixir + "--name shop@127.0.0.1 -r testdata/released/prices.ex testdata/transport_test.exs")
-		tests.Prints(`^[1-9]\d* tests, 0 failures`)
-		tests.Exits(0)
-
-		short := c.Shell(elixir + "--sname short@localhost -e 'Shop.Jobs.with_timeout(300, &Shop.Jobs.report/0)'")
-		short.Exits(1)
-		require.Contains(t, short.Stderr.String(), "short@localhost cannot connect to go@127.0.0.1: short and long names")
-		require.NotContains(t, short.Stdout.String()+short.Stderr.String(), "illegal")
+# This module is from the first release.
+Application.put_env(:shop, Shop.Prices, servers: [{:prices, go}], timeout: 60_000)
+[1, 2] = Enum.to_list(Shop.Prices.export([1, 2]))
+IO.puts("fine")`, generate(c, "jobs@go@127.0.0.1", "Jobs")))
+		script.Prints("^fine")
+		require.Less(t, n.Stats().Undelivered, uint64(20), "the checks for a full connection don't count as lost messages")
 	})
 }

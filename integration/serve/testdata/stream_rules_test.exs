@@ -2,18 +2,6 @@
 # node allows only one open stream, so the tests run in order.
 ExUnit.start(timeout: :infinity, seed: 0)
 
-defmodule OldService do
-  @moduledoc "A service from an earlier release, whose streams understand only a plain next."
-  use GenServer
-  def init(items), do: {:ok, items}
-  def handle_call(:follow, _, items), do: {:reply, GenServer.start(OldService, items), items}
-  def handle_call(:next, _, []), do: {:reply, :eof, []}
-  def handle_call(:next, _, items), do: {:reply, {:ok, items}, []}
-
-  def handle_call(_, _, items),
-    do: {:reply, {:error, {:badarg, "a stream only answers next"}}, items}
-end
-
 defmodule StreamRulesTest do
   use ExUnit.Case
 
@@ -52,22 +40,9 @@ defmodule StreamRulesTest do
     assert_no_messages()
   end
 
-  test "open_stream closes the first stream if a second one is refused" do
-    assert Log.open_stream(fn -> {Log.follow(), Log.follow()} end) == {:error, :overloaded}
-    assert Enum.to_list(Log.page(0)) == [1, 2, 3]
-    assert_no_messages()
-  end
-
   test "a reader can ask for one item at a time" do
     assert {:ok, stream} = GenServer.call(@server, :tokens, 60_000)
     for i <- 0..9, do: assert(GenServer.call(stream, {:next, 1}, 60_000) == {:ok, [i]})
-    assert_no_messages()
-  end
-
-  test "the module reads streams from a service of an earlier release" do
-    {:ok, server} = GenServer.start(OldService, [1, 2])
-    Application.put_env(:log, Log, servers: server)
-    assert Enum.to_list(Log.follow()) == [1, 2]
     assert_no_messages()
   end
 

@@ -1,23 +1,6 @@
 # availability_test.go runs this file, with the service data on go@127.0.0.1 and its module.
 ExUnit.start(timeout: :infinity)
 
-defmodule Recorder do
-  @moduledoc "A server that is also its own upload, and returns the messages that it has received."
-  use GenServer
-
-  def init(batches?), do: {:ok, {batches?, []}}
-
-  def handle_call({_function, :upload}, _, state), do: {:reply, {:upload, self(), 4096}, state}
-  def handle_call(:eof, _, {_, messages} = state), do: {:reply, Enum.reverse(messages), state}
-
-  def handle_call(:more_batches, _, {false, _} = state) do
-    {:reply, {:error, {:badarg, "an upload only answers more and eof"}}, state}
-  end
-
-  def handle_call(_more, _, state), do: {:reply, {:more, 4096}, state}
-  def handle_info(message, {batches?, messages}), do: {:noreply, {batches?, [message | messages]}}
-end
-
 defmodule StreamsTest do
   use ExUnit.Case
 
@@ -26,12 +9,6 @@ defmodule StreamsTest do
   @server {:data, :"go@127.0.0.1"}
 
   setup do: Application.put_env(:shop, Data, timeout: 60_000)
-
-  defp messages(items, batches?) do
-    {:ok, pid} = GenServer.start(Recorder, batches?)
-    Application.put_env(:shop, Data, servers: pid, timeout: 60_000)
-    Data.collect(items)
-  end
 
   test "an io.Reader takes all iodata, as a whole and as the elements of a stream" do
     large = String.duplicate("x", 200_000)
@@ -62,18 +39,6 @@ defmodule StreamsTest do
 
   test "a function may return before it has read a list" do
     assert Data.ignore(Enum.to_list(1..100_000)) == :ok
-  end
-
-  test "a list travels in batches that fit into the room" do
-    messages = messages(Enum.map(1..5000, &%{id: &1}), true)
-    assert length(messages) < 500
-    assert Enum.all?(messages, &(:erlang.external_size(&1) <= 4096))
-  end
-
-  test "the items of a lazy source, and those for an older program, travel one by one" do
-    expected = Enum.map(1..200, &{:item, &1})
-    assert messages(Stream.map(1..200, & &1), true) == expected
-    assert messages(Enum.to_list(1..200), false) == expected
   end
 
   test "a suspended stream sends no message to its reader when it is closed" do

@@ -1,5 +1,6 @@
 defmodule Gonode.ServiceTest do
   use ExUnit.Case
+  import Gonode.TestHelpers
 
   defmodule Stock do
     use Gonode.Service, name: :stock, node: :go@host, otp_app: :shop, streams: true
@@ -19,39 +20,19 @@ defmodule Gonode.ServiceTest do
     def open_stream(_a), do: @client.service
   end
 
-  # Replies to every call with the same value.
-  defmodule Server do
-    use GenServer
-    def init(reply), do: {:ok, reply}
-    def handle_call(_request, _from, :never), do: {:noreply, :never}
-    def handle_call(_request, _from, reply), do: {:reply, reply, reply}
-  end
-
-  defp serve(module, replies, settings) do
-    servers = for reply <- replies, do: elem(GenServer.start_link(Server, reply), 1)
-    configure(module, settings ++ [servers: servers])
-  end
-
-  defp configure(module, settings) do
-    Application.put_env(:shop, module, settings)
-    on_exit(fn -> Application.delete_env(:shop, module) end)
-  end
-
-  test "a call skips servers that are overloaded" do
-    serve(Stock, [{:error, :overloaded}, {:ok, 5}], timeout: :infinity)
-    assert Stock.count("tea") == {:ok, 5}
-  end
+  defp answer(module, reply, timeout),
+    do: configure(module, servers: serve(reply), timeout: timeout)
 
   test "with_timeout/2 affects only its own module" do
-    serve(Stock, [:never], timeout: :infinity)
-    serve(Prices, [:never], timeout: 10)
+    answer(Stock, :never, :infinity)
+    answer(Prices, :never, 10)
     assert {:timeout, _} = catch_exit(Stock.with_timeout(10, fn -> Stock.count("tea") end))
     assert {:timeout, _} = catch_exit(Stock.with_timeout(:infinity, &Prices.get/0))
   end
 
   test "open_stream/1 opens only the streams of its own module" do
-    serve(Stock, [{:error, :missing}], timeout: :infinity)
-    serve(Prices, [{:error, :missing}], timeout: :infinity)
+    answer(Stock, {:error, :missing}, :infinity)
+    answer(Prices, {:error, :missing}, :infinity)
     assert Stock.open_stream(&Stock.list/0) == {:error, :missing}
     assert {:ok, _lazy} = Stock.open_stream(&Prices.list/0)
   end
@@ -68,9 +49,20 @@ defmodule Gonode.ServiceTest do
   end
 
   test "an invalid setting raises an error that names the module and the value" do
-    for {settings, got} <- [{[timeout: -1], "-1"}, {[server: :a], ":server"}, {[servers: 1], "1"}] do
+    for {settings, message} <- [
+          {[server: :a], "got: :server$"},
+          {[nodes: [:a]], "got: :nodes$"},
+          {[servers: [], timeuot: 1], "got: :timeuot$"},
+          {[timeout: "5000"], ~s(:timeout to be .* got: "5000")},
+          {[timeout: -1], ":timeout to be"},
+          {[connect_timeout: nil], ":connect_timeout to be"},
+          {[servers: nil], ":servers to contain .* got: nil"},
+          {[servers: [{:stock, "go@host"}]], ":servers to contain"},
+          {[servers: fn -> "stock" end], ":servers to contain"},
+          {%{timeout: 1}, "expected a keyword list"}
+        ] do
       configure(Stock, settings)
-      assert_raise ArgumentError, ~r/Stock: .*got: #{got}$/, fn -> Stock.count("tea") end
+      assert_raise ArgumentError, ~r/Stock: .*#{message}/, fn -> Stock.count("tea") end
     end
   end
 

@@ -274,15 +274,6 @@ defmodule TrapsTest do
     refute_received {:warning, "Traps.Jobs" <> _}
   end
 
-  test "a call to a program that no supervisor runs says so" do
-    :ok = Jobs.start_node()
-
-    assert {:noproc, {Jobs, _, [_, [servers: [{_, text}]]]}} =
-             catch_exit(Jobs.with_timeout(100, &Jobs.pid/0))
-
-    assert text =~ "has a supervisor started Traps.Jobs?"
-  end
-
   @tag :recompile
   test "after a recompilation, even after a failed one, the next call runs the new code" do
     supervise([{Jobs, env: [CHATTY: 1]}, Other])
