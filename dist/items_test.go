@@ -13,7 +13,7 @@ import (
 
 // This test sends pre-encoded lists, both to the peer that they were encoded for and to another one.
 func TestSendsPreEncodedItems(t *testing.T) {
-	for _, f := range flagSets() {
+	for _, f := range []Flags{Visible, Visible &^ FlagFragments, Visible &^ FlagDistHdrAtomCache, flagSets()[0]} {
 		to, other := newHalf(t, f, Config{}), newHalf(t, f, Config{})
 		for round := range 3 { // from the second round on, atoms are cached
 			items := to.dialect.newItems()

@@ -170,7 +170,7 @@ func TestTruncatedFramesAreRejected(t *testing.T) {
 			require.NoError(t, h.add(&tc.sig))
 			frame := h.wire()[4:]
 			for n := 1; n < len(frame); n++ {
-				_, err := newHalf(t, f, Config{}).in.frame(frame[:n], new(Signal))
+				_, err := newHalf(t, f, Config{readBuffer: 1}).in.frame(frame[:n], new(Signal))
 				require.ErrorIs(t, err, errFrame, "%s: %d of %d bytes", tc.name, n, len(frame))
 			}
 			// data after the last term is ignored
