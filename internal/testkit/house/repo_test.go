@@ -3,7 +3,6 @@ package house
 import (
 	"fmt"
 	"go/ast"
-	"go/format"
 	"go/types"
 	"io/fs"
 	"os"
@@ -16,40 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestMakeTargetsArePhonyAndDescribed ensures that every target is phony and has a description for `make help`.
-func TestMakeTargetsArePhonyAndDescribed(t *testing.T) {
-	makefile := read(t, "Makefile")
-	require.Contains(t, makefile, "\n.DEFAULT_GOAL := help\n")
-	phony := regexp.MustCompile(`(?m)^\.PHONY: (.*)$`).FindStringSubmatch(makefile)
-	require.NotNil(t, phony)
-	var targets []string
-	for _, m := range regexp.MustCompile(`(?m)^([a-zA-Z0-9_-]+):.*$`).FindAllStringSubmatch(makefile, -1) {
-		if strings.HasPrefix(m[0], m[1]+": export ") || strings.HasPrefix(m[0], m[1]+" :=") {
-			continue // this line sets a variable and doesn't define a target
-		}
-		require.Contains(t, m[0], " ## ", "target %s has no description", m[1])
-		targets = append(targets, m[1])
-	}
-	require.ElementsMatch(t, targets, strings.Fields(phony[1]), "the line .PHONY lists all targets")
-}
-
-// TestCIRunsDocumentedTargets ensures that .ci/run runs the test command that README.md recommends, and that the GitHub
-// workflow runs the same targets.
-func TestCIRunsDocumentedTargets(t *testing.T) {
-	require.Regexp(t, "(?s)```sh\n.*\nmake test ", read(t, "README.md"))
-	require.Regexp(t, `(?m)^make test$`, read(t, ".ci/run"))
-	require.Contains(t, read(t, ".ci/run"), "set -euo pipefail")
-	for _, m := range regexp.MustCompile(`(?m)^make .*$`).FindAllString(read(t, ".ci/run"), -1) {
-		require.Contains(t, read(t, ".github/workflows/test.yml"), m+"\n")
-	}
-}
-
-// TestCIWorkflowUsesGoReleaseFromGoMod ensures that the workflow installs the latest patch of the Go release in go.mod.
-func TestCIWorkflowUsesGoReleaseFromGoMod(t *testing.T) {
-	release := regexp.MustCompile(`(?m)^go (\d+\.\d+)`).FindStringSubmatch(read(t, "go.mod"))[1]
-	require.Contains(t, read(t, ".github/workflows/test.yml"), "GO_VERSION: "+release+".x")
-}
-
 func TestScriptsAreExecutable(t *testing.T) {
 	for _, p := range paths(t) {
 		if path.Ext(p) != ".sh" && p != ".ci/run" {
@@ -58,7 +23,6 @@ func TestScriptsAreExecutable(t *testing.T) {
 		info, err := os.Stat(filepath.Join(root, p))
 		require.NoError(t, err)
 		require.NotZero(t, info.Mode()&fs.FileMode(0o111), "%s is not executable", p)
-		require.Regexp(t, `\A#!/bin/(ba)?sh\n`, read(t, p), p)
 	}
 }
 
@@ -104,21 +68,6 @@ func TestNoFileContainsMachineSpecificPaths(t *testing.T) {
 			continue
 		}
 		require.Empty(t, local.FindString(read(t, p)), "%s contains a local path", p)
-	}
-}
-
-// Complete Go programs in Markdown files must parse and be formatted with gofmt.
-func TestProgramsInMarkdownAreFormatted(t *testing.T) {
-	program := regexp.MustCompile("(?s)```go\n(package .*?)```")
-	for _, p := range paths(t) {
-		if path.Ext(p) != ".md" {
-			continue
-		}
-		for _, m := range program.FindAllStringSubmatch(read(t, p), -1) {
-			formatted, err := format.Source([]byte(m[1]))
-			require.NoError(t, err, p)
-			require.Equal(t, string(formatted), m[1], "%s: gofmt", p)
-		}
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"go/types"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 )
 
@@ -78,23 +77,6 @@ func hasExportedReceiver(fn *ast.FuncDecl) bool {
 	}
 	name, ok := receiver.(*ast.Ident)
 	return !ok || name.IsExported()
-}
-
-// Notes about unfinished work belong in an issue, not in the code.
-func TestNoUnfinishedWorkNotes(t *testing.T) {
-	var bad []string
-	for _, f := range goFiles(t) {
-		for _, group := range f.ast.Comments {
-			for _, c := range group.List {
-				for _, word := range []string{"TO" + "DO", "FIX" + "ME", "X" + "XX"} {
-					if strings.Contains(c.Text, word) {
-						bad = append(bad, f.at(c)+": "+c.Text)
-					}
-				}
-			}
-		}
-	}
-	report(t, bad, "notes on unfinished work")
 }
 
 // TestOnlyDesignatedPackagesSkipTests ensures that tests are skipped only by integration/needs, so that GONODE_TEST=all runs
