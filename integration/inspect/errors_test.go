@@ -123,8 +123,10 @@ func TestElixirCrashesAreCountedOnce(t *testing.T) {
 	})
 }
 
-// Elixir doesn't log supervisor reports, so a killed child is only a problem if it keeps being restarted.
+// Elixir doesn't log supervisor reports, so a killed child is only a problem if it keeps being restarted. The kills begin
+// after the first scan, so a later scan has to find them although the log is empty.
 func TestKilledElixirProcessesAreRestartsButNotErrors(t *testing.T) {
+	needs.Long(t)
 	harness.WithElixir(t, func(t *testing.T, c *harness.Cluster) {
 		startElixir(c, `
 			defmodule Shop do
@@ -137,10 +139,23 @@ func TestKilledElixirProcessesAreRestartsButNotErrors(t *testing.T) {
 			:ok = :application.start(:shop)
 			for _ <- Stream.interval(50) do
 				Task.shutdown(Task.Supervisor.async_nolink(:tasks, Process, :sleep, [:infinity]), :brutal_kill)
-				if cart = Process.whereis(:cart), do: Process.exit(cart, :kill)
+				if cart = :persistent_term.get(:kill, false) && Process.whereis(:cart), do: Process.exit(cart, :kill)
 			end`)
+		inspector := c.GoNode("look", harness.Quietly, func(cfg *node.Config) { cfg.Hidden = true })
+		s := survey.New(survey.Config{Node: inspector, Seed: "shop@127.0.0.1"})
+		ctx, stop := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		running.Go(func() { s.Run(ctx) }) // ends with ctx
+		defer running.Wait()
+		defer stop()
+		harness.Eventually(t, "the node is scanned", func() bool {
+			found, _, _ := s.Cluster()
+			return len(found.Nodes) > 0 && found.Nodes[0].Scan != nil
+		})
+		c.Gonode("eval shop@127.0.0.1 'persistent_term:put(kill, true)'").Exits(0)
 		requireReports(c, "the survey", []string{"restarts: cart on shop has restarted", "The last exit reason was killed."}, func() string {
-			found := examine(c, "shop")
+			time.Sleep(100 * time.Millisecond)
+			found, _, _ := s.Cluster()
 			require.False(t, found.Nodes[0].LogsErrors())
 			return report(health.Find(found))
 		})
