@@ -183,3 +183,12 @@ func TestSplitHookSpecs(t *testing.T) {
 		require.Equal(t, want, Split(text), text)
 	}
 }
+
+func TestReferenceListsAllEventsAndVariables(t *testing.T) {
+	reference, err := os.ReadFile("../../docs/reference.md")
+	require.NoError(t, err)
+	for _, item := range append(eventjson.Selectable(), new(activeHook).environment(eventjson.Event{}, 0)...) {
+		name, _, _ := strings.Cut(item, "=")
+		require.Contains(t, string(reference), "`"+name+"`")
+	}
+}

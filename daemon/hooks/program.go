@@ -22,7 +22,7 @@ func (h *activeHook) runProgram(ctx context.Context, ev eventjson.Event) (string
 	return program.Program{Command: h.Command, Env: env, Stdin: h.input(ev, members), Timeout: h.Timeout}.Tail(ctx)
 }
 
-// environment returns the GONODE_EVENT variables that are listed in the package documentation.
+// environment returns the GONODE_EVENT variables that are listed in docs/reference.md.
 func (h *activeHook) environment(ev eventjson.Event, members int) []string {
 	env := []string{"GONODE_EVENT=" + ev.Name}
 	for name, value := range map[string]string{

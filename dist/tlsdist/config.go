@@ -39,13 +39,7 @@ type Config struct {
 	CAFile string
 
 	// OptFile is the path of the file that Erlang nodes are given with -ssl_dist_optfile. It cannot be
-	// combined with CertFile, KeyFile or CAFile.
-	//
-	// The certificates of dialed peers are verified unless the client options contain {verify, verify_none}.
-	// The certificates of incoming peers are verified only if the server options contain {verify,
-	// verify_peer}. To reject incoming peers that have no certificate, the server options must also contain
-	// {fail_if_no_peer_cert, true}: that option defaults to false here, although it defaults to true since
-	// OTP 26. The node logs a warning if the option is missing.
+	// combined with CertFile, KeyFile or CAFile. docs/reference.md lists the supported options and their defaults.
 	OptFile string
 
 	// PlainNodes are [path.Match] patterns, such as "old@*", for the names of nodes that do not use TLS.

@@ -1,28 +1,12 @@
-// Package tlsdist encrypts the connections between nodes with TLS. It interoperates with Erlang nodes that
-// are started with -proto_dist inet_tls.
+// Package tlsdist implements TLS for package node; most programs should use the --tls flags of package daemon or set
+// node.Config.TLS instead. It interoperates with Erlang nodes that are started with -proto_dist inet_tls.
 //
 // A [Config] specifies either PEM files or the TLS options file that the cluster's Erlang nodes already use,
 // and [New] loads them. The TLS handshake precedes the distribution handshake, and reports errors with the
 // same type, *handshake.Error.
 //
-// The options in an options file have these effects:
-//
-//   - certfile, keyfile, cacertfile, depth, versions, verify and fail_if_no_peer_cert mean the same as in Erlang; see
-//     [Config.OptFile] for their defaults. Intermediate CA certificates in certfile or cacertfile are sent along with the
-//     node's certificate. Verification requires cacertfile.
-//   - ciphers applies up to TLS 1.2, because Go does not allow choosing the cipher suites of TLS 1.3.
-//   - Only the first certificate in certs_keys is used.
-//   - server_name_indication replaces the host as the name that certificates must contain. With disable, any name is
-//     accepted.
-//   - Wildcard certificates are always accepted, whereas Erlang needs customize_hostname_check for them.
-//   - password is ignored, and an encrypted private key is an error.
-//   - Any other option is ignored if it does not affect the peer, and is an error otherwise. For example, ktls is an
-//     error. Connections to Erlang nodes that use kernel TLS are untested, and likely to fail.
-//
-// To find the options that Erlang itself rejects, run gonode config check --tls-optfile FILE.
-//
-// With TLS 1.2, a connection that an Erlang node opened to a Go node closes after 268 million messages, and has to be
-// reopened. To avoid that, list TLS 1.3 first in versions.
+// docs/reference.md lists the supported options of an options file. Intermediate CA certificates in certfile or cacertfile
+// are sent along with the node's certificate.
 //
 // Erlang nodes behave in some ways that the SSL User's Guide omits or describes incorrectly:
 //

@@ -195,6 +195,7 @@ func newFixture(t *testing.T, c *harness.Cluster) *fixture {
 	s.write("pods.yaml", "topologies: {pods: {strategy: kubernetes, selector: app=shop}}\n")
 	s.write("runtime.exs", "import Config\nconfig :libcluster, topologies: [shop: [strategy: Cluster.Strategy.Gossip]]\n")
 	s.write("hook.secret", "a secret of 24 characters")
+	s.write("body.json", "{}")
 	s.write("gossip.secret", "secret")
 	s.write("cookie", "secret")
 	s.write("ssl_dist.conf", "[{client, [{verify, verify_none}]}].\n")

@@ -5,19 +5,10 @@
 // who may use them. The node does not run any code that a tool sends to it. Views that do not apply to a Go
 // program, such as ETS tables, are empty. On OTP 23, etop needs the option -tracing off.
 //
-// Services are shown as applications. The reduction count of a process is the number of messages and calls
-// that it has received. Its memory is the size of its queued messages, because Go does not track memory per
-// process.
-//
-// LiveDashboard draws the charts that are defined in the metrics list of the Phoenix application. For a Go
-// node, these can include vm.memory.total, the run queue lengths, and the program's own metrics, with dots in
-// place of underscores:
-//
-//	last_value("gonode.calls.finished.total", tags: [:name])
-//
-// LiveDashboard 0.7 and 0.8 are supported. Remote shells, recon, observer_cli and tracing do not work, because they need
-// a BEAM. For a service, sys:get_state/1 shows how many calls and messages are queued, and erlang:process_info/2 works
-// through rpc.
+// docs/calling-go.md describes what the tools show. The memory of a process is the size of its queued messages, because
+// Go does not track memory per process. LiveDashboard 0.7 and 0.8 are supported, and can also chart vm.memory.total and
+// the run queue lengths. For a service, sys:get_state/1 shows how many calls and messages are queued, and
+// erlang:process_info/2 works through rpc.
 package observe
 
 import (

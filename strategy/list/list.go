@@ -1,24 +1,10 @@
-// Package list provides strategies that read a list of nodes from a file, from the output of a program, or
-// from a URL:
+// Package list provides the strategies that programs built on package daemon select with --strategy file, exec or http
+// instead of importing it. They read a list of nodes from a file, from the output of a program, or from a URL:
 //
 //	node.Config{Topologies: strategy.Sources(&list.File{Path: "/etc/nodes"})}
 //
-// The list can be plain text, JSON, YAML, or an Erlang or Elixir list. The output of gonode discover is
-// accepted in every format except table.
-//
-// Plain text has one node per line. A name may be followed by the address on which the node listens, in which
-// case epmd is not needed. Comments start with #:
-//
-//	a@db1.example.org
-//	b@db2.example.org  10.0.0.2:9100  # runs without epmd
-//
-// JSON is an array of names, or of objects with a name and an address:
-//
-//	["a@db1.example.org", {"name": "b@db2.example.org", "address": "10.0.0.2:9100"}]
-//
-// If any entry is invalid, the whole list is rejected, so that a damaged list is not mistaken for a smaller
-// cluster. After an error, the nodes from the last valid list are kept. An empty list is valid. A list may
-// contain up to 10,000 nodes and 1 MiB.
+// docs/reference.md describes the formats. If any entry is invalid, the whole list is rejected, so that a damaged list is
+// not mistaken for a smaller cluster. An empty list is valid.
 package list
 
 import (
