@@ -1,8 +1,8 @@
 %% erlc examples/subscribe/subscriber.erl && erl -name shop@127.0.0.1 -setcookie secret
 %% 1> subscriber:start('subscribe@127.0.0.1').
 %%
-%% Prints the nodes that a Go node reports. It can start before the Go node, and subscribes again
-%% whenever that node has restarted or was unreachable.
+%% Prints the nodes that a Go node reports. It can start before the Go node, or before its own
+%% node has a name, and subscribes again whenever the Go node has restarted or was unreachable.
 -module(subscriber).
 -export([start/1]).
 
@@ -10,10 +10,16 @@
 start(Node) ->
     spawn(fun() -> subscribe({cluster_events, Node}) end).
 
-%% A cast can't fail. If the server is unreachable, the monitor reports that.
+%% The view is cleared here, because events may still arrive after 'DOWN'.
 subscribe(Server) ->
-    monitor(process, Server),
-    gen_server:cast(Server, {subscribe, self(), [replay]}),
+    case is_alive() of
+        true ->
+            %% A cast can't fail. If the server is unreachable, the monitor reports that.
+            monitor(process, Server),
+            gen_server:cast(Server, {subscribe, self(), [replay]});
+        false ->
+            erlang:send_after(1000, self(), subscribe)
+    end,
     loop(Server, []).
 
 loop(Server, Nodes) ->
@@ -26,6 +32,8 @@ loop(Server, Nodes) ->
             loop(Server, ordsets:del_element(Node, Nodes));
         {'DOWN', _, process, _, _} ->
             Nodes =:= [] orelse io:format("the Go node is gone~n"),
-            timer:sleep(1000),
+            erlang:send_after(1000, self(), subscribe),
+            loop(Server, Nodes);
+        subscribe ->
             subscribe(Server)
     end.

@@ -2,8 +2,8 @@
 # iex> Subscriber.start_link(:"subscribe@127.0.0.1")
 defmodule Subscriber do
   @moduledoc """
-  Prints the nodes that a Go node reports. It can start before the Go node, and subscribes again
-  whenever that node has restarted or was unreachable.
+  Prints the nodes that a Go node reports. It can start before the Go node, or before its own
+  node has a name, and subscribes again whenever the Go node has restarted or was unreachable.
   """
   use GenServer
 
@@ -16,18 +16,24 @@ defmodule Subscriber do
     {:ok, %{server: {Cluster.Events, node}, nodes: MapSet.new()}}
   end
 
-  # A cast can't fail. If the server is unreachable, the monitor reports that.
+  # The view is cleared here, because events may still arrive after :DOWN.
   @impl true
   def handle_info(:subscribe, state) do
-    Process.monitor(state.server)
-    GenServer.cast(state.server, {:subscribe, self(), [:replay]})
-    {:noreply, state}
+    if Node.alive?() do
+      # A cast can't fail. If the server is unreachable, the monitor reports that.
+      Process.monitor(state.server)
+      GenServer.cast(state.server, {:subscribe, self(), [:replay]})
+    else
+      Process.send_after(self(), :subscribe, 1000)
+    end
+
+    {:noreply, %{state | nodes: MapSet.new()}}
   end
 
   def handle_info({:DOWN, _ref, :process, _server, _reason}, state) do
     if MapSet.size(state.nodes) > 0, do: IO.puts("the Go node is gone")
     Process.send_after(self(), :subscribe, 1000)
-    {:noreply, %{state | nodes: MapSet.new()}}
+    {:noreply, state}
   end
 
   def handle_info({:nodeup, node}, state) do

@@ -2,6 +2,8 @@ package docs
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -76,5 +78,39 @@ func TestSubscriberExamplesSurviveGoNodeRestart(t *testing.T) {
 			harness.Eventually(t, "the Go node exits", subscribe.Ended)
 			bothPrint("the Go node is gone")
 		}
+	})
+}
+
+// The test checks that both subscribers wait while their node has no name, and forget an event that arrives after DOWN.
+func TestSubscriberExamplesWaitForNameAndForgetLateEvents(t *testing.T) {
+	harness.WithElixir(t, func(t *testing.T, c *harness.Cluster) {
+		c.GoNode("go")
+		script := filepath.Join(t.TempDir(), "script.exs")
+		require.NoError(t, os.WriteFile(script, []byte(`
+			Code.require_file("subscriber.ex")
+			{:ok, _, code} = :compile.file(~c"subscriber.erl", [:binary])
+			:code.load_binary(:subscriber, ~c"subscriber.erl", code)
+			{:ok, output} = StringIO.open("")
+			Process.group_leader(self(), output)
+			{:ok, elixir} = Subscriber.start_link(:"go@127.0.0.1")
+			subscribers = [elixir, :subscriber.start(:"go@127.0.0.1")]
+			Enum.each(subscribers, &Process.link/1)
+
+			# Sends the messages to both subscribers until they have printed the line this many times in total.
+			await = fn line, count, messages ->
+			  Enum.find(Stream.interval(10), fn _ ->
+			    for pid <- subscribers, message <- messages, do: send(pid, message)
+			    length(String.split(elem(StringIO.contents(output), 1), line)) > count
+			  end)
+			end
+
+			await.("up early", 2, nodeup: :early)
+			{:ok, _} = Node.start(:"shop@127.0.0.1")
+			Node.set_cookie(String.to_atom(System.get_env("GONODE_COOKIE")))
+			await.("up shop", 2, [])
+			for pid <- subscribers, message <- [{:DOWN, make_ref(), :process, nil, :noconnection}, {:nodeup, :late}], do: send(pid, message)
+			await.("up shop", 4, [])
+			await.("up late", 4, nodeup: :late)`), 0o600))
+		c.Shell("cd " + harness.Root + "/examples/subscribe && exec elixir '" + script + "'").Exits(0)
 	})
 }
