@@ -59,6 +59,9 @@ lint: ## Run gofmt, vet and staticcheck, check go.mod and the rules in internal/
 	$(GO) tool staticcheck $(ALL)
 	$(GO) mod tidy -diff
 	$(GO) -C integration mod tidy -diff
+	@# The go command adds missing checksums to go.work.sum by itself, which would leave every clone with a changed file.
+	@bad=$$($(GO) list -m -f '{{if not (or .Main .Replace .Sum)}}{{.}}{{end}}' all) || exit; \
+	[ -z "$$bad" ] || { echo "run go mod download, and commit go.work.sum, which lacks these modules:"; echo "$$bad"; exit 1; }
 	$(GO) test -count=1 ./internal/testkit/house
 	CGO_ENABLED=0 GOOS=darwin GOARCH=arm64 $(GO) build $(WITHOUT_KUBERNETES)
 	CGO_ENABLED=0 GOOS=windows GOARCH=amd64 $(GO) vet $(ALL)
