@@ -9,7 +9,7 @@
 #   matrix       the same with every release in every test, larger sizes, three minutes of random faults, and measurements of CPU time
 #   kubernetes   tests with a real kube-apiserver. Building it takes 15 minutes the first time.
 #   docker       tests of the container image, which need a Docker engine
-#   user         `make test` as on the machine of a user (see user.sh), which needs a Docker engine
+#   user         `make test` as on the machine of a user (see user.sh), which needs a Docker engine, and with a Mac's network (mac.sh)
 #   release      sets a clone's module path, builds a release, and installs from both. Compiling GoReleaser takes five minutes the first time.
 #   wine         unit tests of the protocols and the node for Windows, under Wine, and a call from Erlang
 #   arm64        the same unit tests for arm64, under qemu-user
@@ -60,7 +60,7 @@ race() {
 
 erlang() {
   require_erlang && integration/otp.sh dialyzer || return
-  local status=0 needs="long docs elixir dialyzer hosts memory postgres faketime foreign systemd openssl chromium ipv6"
+  local status=0 needs="long docs elixir dialyzer hosts memory postgres faketime foreign systemd openssl chromium ipv6 loopbacks script"
   local by_release=(./integration/{protocol,cluster,inspect,serve})
   GONODE_TEST="$needs otp23 otp25 otp27 otp29" with_nodes "${by_release[@]}" || status=1
   # shellcheck disable=SC2046
@@ -88,7 +88,10 @@ docker() {
 }
 
 user() {
-  integration/images.sh gonode-user && GO=$GO GOTEST=$GOTEST integration/user.sh
+  local status=0
+  GONODE_TEST= GO=$GO GOTEST=$GOTEST integration/mac.sh || status=1
+  integration/images.sh gonode-user && GO=$GO GOTEST=$GOTEST integration/user.sh || status=1
+  return $status
 }
 
 release() {

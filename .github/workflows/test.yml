@@ -42,7 +42,7 @@ jobs:
       matrix:
         os: [macos-latest, windows-latest]
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 20
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
@@ -50,7 +50,10 @@ jobs:
           go-version: ${{ env.GO_VERSION }}
           check-latest: true
           cache-dependency-path: "**/go.sum"
-      - run: go test ./etf ./dist/... ./epmd ./node
+      - if: runner.os == 'macOS'
+        run: brew install erlang && make test
+      - if: runner.os == 'Windows'
+        run: go test ./etf ./dist/... ./epmd ./node
 
   test-all:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

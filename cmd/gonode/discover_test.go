@@ -185,7 +185,7 @@ func TestDiscoverListenShowsEveryPacket(t *testing.T) {
 	code, stdout, stderr := runCommand(t, append([]string{"discover", "--listen", "-c", "3"}, where...)...)
 	require.Zero(t, code, stderr)
 	require.Len(t, strings.Split(strings.TrimSpace(stdout), "\n"), 4, "a header and three packets")
-	require.Regexp(t, `(?m)^20.*Z +lo +[0-9.]+:\d+ +(heartbeat|-) `, stdout)
+	require.Regexp(t, `(?m)^20.*Z +lo0? +[0-9.]+:\d+ +(heartbeat|-) `, stdout)
 }
 
 func TestDiscoverListenTimesOut(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"gonode/epmd"
 	"gonode/integration/beam"
 	"gonode/integration/harness"
+	"gonode/integration/needs"
 	"gonode/internal/testkit/freeport"
 	"gonode/node"
 )
@@ -82,6 +83,7 @@ func TestEmbeddedEPMDIsReachableFromOtherHosts(t *testing.T) {
 
 // Nodes can connect without epmd if all of them listen on the same port (erl -erl_epmd_port).
 func TestConnectsWithoutEPMD(t *testing.T) {
+	needs.Loopbacks(t)
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		port := freeport.Get()
 		b := c.Beam("b", func(o *beam.Options) {

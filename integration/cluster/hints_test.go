@@ -66,7 +66,8 @@ func TestFollowingErrorHintsFixesCommonMistakes(t *testing.T) {
 			variable := hintOf(c, fmt.Sprintf("export ERL_EPMD_PORT=%d; %sshop", freeport.Get(), ping), `the same (\w+)`)
 			connects(c, fmt.Sprintf("export %s=%d; %sshop", variable, c.EPMD.Port, ping))
 		},
-		"cluster without epmd": func(_ *testing.T, c *harness.Cluster) {
+		"cluster without epmd": func(t *testing.T, c *harness.Cluster) {
+			needs.Loopbacks(t)
 			port := fmt.Sprint(freeport.Get())
 			c.Beam("shop", named("shop@127.0.0.2"), func(o *beam.Options) {
 				o.EPMDPort, o.Args = freeport.Get(), []string{"-erl_epmd_port", port}

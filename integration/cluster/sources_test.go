@@ -22,6 +22,7 @@ import (
 	"gonode/events"
 	"gonode/integration/beam"
 	"gonode/integration/harness"
+	"gonode/integration/needs"
 	"gonode/internal/testkit/dnstest"
 	"gonode/internal/testkit/freeport"
 	"gonode/node"
@@ -100,6 +101,7 @@ func TestNodesStayConnectedWhenStrategiesFail(t *testing.T) {
 // A Go node finds Erlang nodes and their ports in SRV records, without epmd, even after a node moves to another port.
 // When DNS fails, the nodes stay connected even though pruning is on.
 func TestDNSFindsNodesAndPortsInSRVRecords(t *testing.T) {
+	needs.Loopbacks(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
 		start := func(i int) (b *beam.Node, record string) {
 			port := freeport.Get()

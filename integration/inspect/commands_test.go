@@ -130,6 +130,7 @@ func TestTopListsBusiestProcesses(t *testing.T) {
 }
 
 func TestTopRestoresTerminalWhenNodeExits(t *testing.T) {
+	needs.Script(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
 		a := c.Beam("a")
 		// Run the command under script(1), which gives it a terminal.

@@ -35,6 +35,7 @@ func TestDoctorFindsNoProblemsInConnectedCluster(t *testing.T) {
 }
 
 func TestDoctorShowsProgressOnTerminal(t *testing.T) {
+	needs.Script(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
 		c.Beam("a")
 		// Run the command under script(1), which gives it a terminal.
@@ -46,6 +47,7 @@ func TestDoctorShowsProgressOnTerminal(t *testing.T) {
 }
 
 func TestDoctorExplainsUnreachableNodes(t *testing.T) {
+	needs.Loopbacks(t)
 	needs.Long(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
 		a := c.Beam("a")

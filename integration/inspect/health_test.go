@@ -194,6 +194,7 @@ func membersOf(opened *harness.Program) admin.Members {
 // The test runs without epmd, and passes the cookie in RELEASE_COOKIE. The forwarded port is on a different address than
 // the one in the node names.
 func TestOneForwardedPortReachesWholeCluster(t *testing.T) {
+	needs.Loopbacks(t)
 	needs.Long(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
 		web1 := c.Beam("web1")

@@ -36,6 +36,31 @@ func freePort(t testing.TB) int {
 	return pc.LocalAddr().(*net.UDPAddr).Port
 }
 
+// loopbackName returns the name of the loopback interface, such as lo or lo0.
+func loopbackName(t *testing.T) string {
+	t.Helper()
+	all, err := net.Interfaces()
+	require.NoError(t, err)
+	return all[slices.IndexFunc(all, func(i net.Interface) bool { return i.Flags&net.FlagLoopback != 0 })].Name
+}
+
+// canBroadcast reports whether the loopback interface delivers broadcasts, as it does on Linux.
+func canBroadcast(t *testing.T) bool {
+	t.Helper()
+	pc, err := net.ListenPacket("udp4", ":0")
+	require.NoError(t, err)
+	defer pc.Close()
+	require.NoError(t, pc.SetDeadline(time.Now().Add(5*time.Second)))
+	_, err = pc.WriteTo([]byte{0}, &net.UDPAddr{IP: net.IPv4(127, 255, 255, 255), Port: pc.LocalAddr().(*net.UDPAddr).Port})
+	if err == nil {
+		_, _, err = pc.ReadFrom(make([]byte, 1))
+	}
+	if err != nil {
+		t.Logf("broadcasts aren't tested: %v", err)
+	}
+	return err == nil
+}
+
 // local returns a strategy that uses the loopback interface.
 func local(t testing.TB, port int, self string, change ...func(*Strategy)) *Strategy {
 	s := &Strategy{Self: self, Port: port, MulticastInterfaces: []string{"127.0.0.1"}, Interval: 100 * time.Millisecond,
@@ -120,10 +145,13 @@ func TestNodesOnOneHostDiscoverEachOther(t *testing.T) {
 		"default groups":    func(*Strategy) {},
 		"secret":            func(s *Strategy) { s.Secret = "x" },
 		"libcluster's":      func(s *Strategy) { s.Groups = []netip.Addr{netip.MustParseAddr(LibclusterGroup)} },
-		"interface name":    func(s *Strategy) { s.MulticastInterfaces = []string{"lo"} },
+		"interface name":    func(s *Strategy) { s.MulticastInterfaces = []string{loopbackName(t)} },
 		"broadcast":         func(s *Strategy) { s.BroadcastOnly = true },
 		"broadcast address": func(s *Strategy) { s.BroadcastOnly = true; s.Groups = addrs("127.255.255.255") },
 	} {
+		if strings.HasPrefix(name, "broadcast") && !canBroadcast(t) {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			port := freePort(t)
@@ -290,14 +318,14 @@ func TestProblemIsLoggedOnce(t *testing.T) {
 
 // A node that receives only its own packets logs the addresses that it is sending to.
 func TestLoneNodeLogsWhereItSendsPackets(t *testing.T) {
-	for _, broadcast := range []bool{false, true} {
+	for _, broadcast := range slices.Compact([]bool{false, canBroadcast(t)}) {
 		port, log := freePort(t), &logged{}
 		a := start(t, local(t, port, "a@h", func(s *Strategy) {
 			s.BroadcastOnly = broadcast
 			s.Interval = 20 * time.Millisecond
 			s.Logger = slog.New(slog.NewTextHandler(log, nil))
 		}))
-		want := fmt.Sprintf(`sending_to="%s:%d on lo, %s:%[2]d on lo"`, SkyclusterGroup, port, LibclusterGroup)
+		want := fmt.Sprintf(`sending_to="%s:%d on %s, %s:%[2]d on %[3]s"`, SkyclusterGroup, port, loopbackName(t), LibclusterGroup)
 		if broadcast {
 			want = fmt.Sprintf("sending_to=127.255.255.255:%d", port)
 		}
@@ -352,7 +380,7 @@ func TestUnknownNetworkInterfaceIsReported(t *testing.T) {
 	defer r.mu.Unlock()
 	require.ErrorContains(t, r.set.Partial, "no interface can be used: use an interface")
 	require.Equal(t, 1, log.count("use interface nope0: it doesn't exist or is down"))
-	require.Equal(t, 1, log.count("available: lo"))
+	require.Equal(t, 1, log.count("available: "+loopbackName(t)))
 }
 
 func TestCheck(t *testing.T) {
