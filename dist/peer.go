@@ -1,14 +1,13 @@
 package dist
 
 import (
-	"cmp"
 	"fmt"
 	"net"
-	"os"
 	"strings"
 
 	"ergo.services/ergo/gen"
 
+	"gonode/internal/util/hostname"
 	"gonode/internal/util/input"
 )
 
@@ -82,10 +81,9 @@ func howToMatch(self, peer string) string {
 	case LongName(peer):
 		return "use this host's IP address or fully qualified name after the @ in the name of this node"
 	default:
-		host, _ = os.Hostname()
-		host, _, _ = strings.Cut(host, ".")
+		host = hostname.Short()
 	}
-	return "rename this node to " + alive + "@" + cmp.Or(host, "localhost")
+	return "rename this node to " + alive + "@" + host
 }
 
 // Hello describes a node in the handshake.

@@ -11,14 +11,15 @@ import (
 	"strings"
 	"time"
 
-	"gonode/internal/util/pace"
+	"gonode/internal/util/hostname"
 )
 
 // defaultTimeout is shorter than the 7 seconds that Erlang nodes allow for setting up a connection.
 const defaultTimeout = 5 * time.Second
 
 // A Client sends requests to epmd. The zero value is ready to use. Its methods take the name or IP address of the
-// host on which epmd runs. They are safe for concurrent use, and their errors are of type *Error.
+// host on which epmd runs. As in Erlang, they use the loopback address if that is this machine's own name and doesn't
+// resolve. They are safe for concurrent use, and their errors are of type *Error.
 type Client struct {
 	// Port is the port of epmd. If zero, DefaultPort is used.
 	Port int
@@ -114,15 +115,7 @@ func (c *Client) register(ctx context.Context, host string, n Node) (conn net.Co
 func (c *Client) send(ctx context.Context, op, host string, request []byte, read func(io.Reader) error) (net.Conn, error) {
 	timed, cancel := context.WithTimeout(ctx, cmp.Or(c.Timeout, defaultTimeout))
 	defer cancel()
-	dial := c.dial
-	if dial == nil {
-		dial = dialFunc(pace.Redial)
-	}
-	conn, err := dial(timed, "tcp", c.addr(host))
-	// Fall back to 127.0.0.1 if localhost is missing from /etc/hosts.
-	if _, unknown := errors.AsType[*net.DNSError](err); unknown && host == "localhost" {
-		conn, err = dial(timed, "tcp", c.addr("127.0.0.1"))
-	}
+	conn, err := c.connect(timed, c.addr(host))
 	if err == nil {
 		stop := context.AfterFunc(timed, func() { conn.SetDeadline(time.Unix(1, 0)) })
 		if _, err = conn.Write(request); err == nil {
@@ -143,6 +136,13 @@ func (c *Client) send(ctx context.Context, op, host string, request []byte, read
 		return nil, &Error{Op: op, Addr: c.addr(host), Reason: reason, Err: err}
 	}
 	return conn, nil
+}
+
+func (c *Client) connect(ctx context.Context, address string) (net.Conn, error) {
+	if c.dial != nil {
+		return c.dial(ctx, "tcp", address)
+	}
+	return new(hostname.Resolver).Dial(ctx, address)
 }
 
 // addr returns the address of epmd. An IPv6 address may be in brackets.

@@ -7,7 +7,6 @@ import (
 	"net"
 	"os"
 	"strings"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -228,19 +227,4 @@ func TestErrorWrapsContextDeadline(t *testing.T) {
 	_, err = (&Client{Port: ln.Addr().(*net.TCPAddr).Port}).Lookup(ctx, "127.0.0.1", "b")
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	require.ErrorContains(t, err, "the request timed out")
-}
-
-// The client finds the local epmd even if /etc/hosts has no entry for localhost.
-func TestFallsBackToLoopbackIfLocalhostIsUnresolved(t *testing.T) {
-	var asked []string
-	c := Client{dial: func(_ context.Context, _, address string) (net.Conn, error) {
-		asked = append(asked, address)
-		if strings.HasPrefix(address, "localhost") {
-			return nil, &net.DNSError{Err: "no such host", Name: "localhost", IsNotFound: true}
-		}
-		return nil, syscall.ECONNREFUSED
-	}}
-	_, err := c.Names(t.Context(), "localhost")
-	require.ErrorIs(t, err, syscall.ECONNREFUSED)
-	require.Equal(t, []string{"localhost:4369", "127.0.0.1:4369"}, asked)
 }

@@ -20,9 +20,9 @@ import (
 	"gonode/dist"
 	"gonode/dist/tlsdist"
 	"gonode/epmd"
+	"gonode/internal/util/hostname"
 	"gonode/internal/util/input"
 	"gonode/internal/util/memory"
-	"gonode/internal/util/pace"
 	"gonode/strategy"
 	"gonode/strategy/engine"
 )
@@ -68,7 +68,9 @@ type Config struct {
 	// to use the first free port in a range. An empty host means all interfaces.
 	//
 	// If Listen is empty, the node picks a free port. It listens on the host part of Name if that host is an
-	// IP address or resolves only to loopback addresses, and on all interfaces otherwise.
+	// IP address or resolves only to loopback addresses, and on all interfaces otherwise. A host that doesn't
+	// resolve is an error, unless it is this machine's own name. As in Erlang, the node then listens on all
+	// interfaces, and uses the loopback address to reach other nodes with that host.
 	Listen string
 
 	// Listener, if not nil, is used to accept connections from other nodes, and Listen is ignored. Shutdown
@@ -216,6 +218,8 @@ type Config struct {
 	// they are written to Logger.
 	Console io.Writer
 
+	hosts *hostname.Resolver // set by complete
+
 	// Only tests override these fields.
 	maxRelations int
 	drainTime    time.Duration
@@ -295,6 +299,7 @@ func (c Config) complete() (Config, error) {
 		return c, fmt.Errorf("Config.Listener is a nil %T", c.Listener)
 	}
 	c.wrapCallbacks()
+	c.hosts = &hostname.Resolver{Logger: c.Logger}
 	if c.EventNames == nil {
 		// libcluster 1.0 uses the first name. The second is an alias that is easier to type in Erlang.
 		c.EventNames = []string{"Elixir.Cluster.Events", "cluster_events"}
@@ -328,7 +333,7 @@ func (c Config) complete() (Config, error) {
 		c.Flags &^= dist.FlagPublished
 	}
 	if c.Dial == nil {
-		c.Dial = func(ctx context.Context, address string) (net.Conn, error) { return pace.Redial(ctx, "tcp", address) }
+		c.Dial = c.hosts.Dial
 	}
 	if c.Resolve == nil && (c.EPMD != epmd.None || c.NamedBy != "") {
 		c.usesEPMD = true
@@ -383,9 +388,10 @@ func homeCookie() (string, error) {
 }
 
 // listen opens the port for connections from other nodes.
-func listen(spec, name string) (net.Listener, error) {
+func (c *Config) listen() (net.Listener, error) {
+	spec := c.Listen
 	if spec == "" {
-		host, err := defaultListenHost(name)
+		host, err := c.defaultListenHost()
 		if err != nil {
 			return nil, err
 		}
@@ -426,11 +432,11 @@ func parseListen(spec string) (host string, first, last int, err error) {
 	return host, first, last, err
 }
 
-// defaultListenHost returns the host to listen on by default, given the node's name. If the name's host part is an IP
+// defaultListenHost returns the host to listen on if Listen is empty. If the host part of the node's name is an IP
 // address, it returns that address. If the host resolves only to loopback addresses, it returns one of them. Otherwise
 // it returns "", which means all interfaces.
-func defaultListenHost(name string) (string, error) {
-	_, host, err := dist.ParseName(name)
+func (c *Config) defaultListenHost() (string, error) {
+	_, host, err := dist.ParseName(c.Name)
 	if err != nil {
 		return "", err
 	}
@@ -439,17 +445,20 @@ func defaultListenHost(name string) (string, error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), DefaultSetupTime)
 	defer cancel()
-	addrs, err := net.DefaultResolver.LookupIPAddr(ctx, host)
+	addresses, fallback, err := c.hosts.Lookup(ctx, host)
 	if err != nil {
-		return "", fmt.Errorf("the host of node name %s can't be resolved: %w: check its spelling, /etc/hosts and DNS", name, err)
+		return "", fmt.Errorf("the host of node name %s can't be resolved: %w: check its spelling, /etc/hosts and DNS", c.Name, err)
+	}
+	if fallback && host != "localhost" { // DNS may only be down for now, and other machines must reach the node afterwards
+		return "", nil
 	}
 	loopback := ""
-	for _, a := range addrs {
-		switch {
-		case !a.IP.IsLoopback():
+	for _, address := range addresses {
+		switch ip := net.ParseIP(address); {
+		case !ip.IsLoopback():
 			return "", nil
-		case loopback == "" || a.IP.To4() != nil:
-			loopback = a.IP.String()
+		case loopback == "" || ip.To4() != nil:
+			loopback = ip.String()
 		}
 	}
 	return loopback, nil

@@ -113,7 +113,7 @@ func (n *Node) explainOwnName(ctx context.Context, listed, own string, misnamed,
 	_, host, _ := strings.Cut(own, "@")
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
 	defer cancel()
-	if _, err := net.DefaultResolver.LookupHost(ctx, host); err != nil && host != "localhost" {
+	if _, _, err := n.cfg.hosts.Lookup(ctx, host); err != nil {
 		return &advisedError{
 			fmt.Errorf("%w: %s identifies itself as %s, and the host name %s does not resolve here", handshake.ErrName, listed, own, host),
 			"change that node's full name to " + listed + " (RELEASE_NODE in a Mix release), or give its container a host name that resolves",

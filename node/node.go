@@ -133,7 +133,7 @@ func (n *Node) listen(context.Context) (err error) {
 	if n.listener = n.cfg.Listener; n.listener != nil {
 		return nil
 	}
-	n.listener, err = listen(n.cfg.Listen, n.cfg.Name)
+	n.listener, err = n.cfg.listen()
 	return err
 }
 

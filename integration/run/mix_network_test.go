@@ -29,7 +29,7 @@ type network struct {
 	flags        string // erl flags; $PORT is replaced with a free port
 	tls          bool
 	ipv6         bool
-	isolated     bool   // the host has only a loopback interface, and no DNS
+	isolated     bool   // the host is called office, and has only a loopback interface and no DNS
 	peer         string // a second release, which the child must reach
 	peerFlags    string
 	registered   bool   // whether the child registers with epmd; if not, it must not start an epmd
@@ -45,6 +45,7 @@ const (
 
 var networks = []network{
 	{name: "a host that doesn't resolve", node: "shop@box17", distribution: "sname", isolated: true, registered: true, inCI: true},
+	{name: "its own name doesn't resolve", node: "shop@office", distribution: "sname", isolated: true, registered: true, inCI: true},
 	{name: "an address behind NAT", node: "shop@192.0.2.1", isolated: true, registered: true},
 	{name: "one interface", node: "shop@127.0.0.1", flags: onInterface + "{127,0,0,2}", registered: true, listen: "127.0.0.2"},
 
@@ -123,7 +124,8 @@ func (n network) test(t *testing.T, c *harness.Cluster, script string) {
 	}
 	if n.isolated {
 		needs.Hosts(t)
-		line = fmt.Sprintf("%s --net --pid --fork --kill-child sh -c '%s link set lo up && exec %s'", find(t, "unshare"), find(t, "ip"), line)
+		line = fmt.Sprintf("%s --net --uts --pid --fork --kill-child sh -c '%s link set lo up && %s office && exec %s'",
+			find(t, "unshare"), find(t, "ip"), find(t, "hostname"), line)
 	}
 	release := c.Shell("exec "+line, asRelease(t, n.node, variables...))
 

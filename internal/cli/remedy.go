@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -16,6 +15,7 @@ import (
 	"gonode/dist"
 	"gonode/dist/handshake"
 	"gonode/epmd"
+	"gonode/internal/util/hostname"
 	"gonode/internal/util/syserr"
 	"gonode/node"
 )
@@ -173,8 +173,7 @@ func completeName(name string, short bool) string {
 	}
 	host := "127.0.0.1"
 	if short {
-		host, _ = os.Hostname()
-		host, _, _ = strings.Cut(host, ".")
+		host = hostname.Short()
 	}
-	return cmp.Or(name, "NAME") + "@" + cmp.Or(host, "localhost")
+	return cmp.Or(name, "NAME") + "@" + host
 }

@@ -9,8 +9,8 @@ import (
 
 	"gonode/dist"
 	"gonode/epmd"
+	"gonode/internal/util/hostname"
 	"gonode/internal/util/loopback"
-	"gonode/internal/util/pace"
 	"gonode/node"
 )
 
@@ -41,14 +41,15 @@ func (p *Parent) Configure(ctx context.Context, cfg *node.Config) {
 	if cfg.Resolve == nil {
 		cfg.Resolve = node.ResolveEPMD(client)
 	}
-	p.routeOverLoopback(cfg)
+	hosts := &hostname.Resolver{Logger: cfg.Logger}
+	p.routeOverLoopback(cfg, hosts)
 	if !registered {
 		cfg.EPMD = epmd.None
 	}
 	// Listen only on loopback if other nodes couldn't connect anyway: either the port is random and there is no epmd to
 	// publish it, or the host in the node's name is unusable on this machine.
 	hasRandomPort := cfg.Listen == "" || strings.HasSuffix(cfg.Listen, ":0")
-	if !registered && hasRandomPort || cfg.Listen == "" && !canListen(ctx, host) {
+	if !registered && hasRandomPort || cfg.Listen == "" && !canListen(ctx, hosts, host) {
 		cfg.Listen = "127.0.0.1:0"
 	}
 }
@@ -62,7 +63,7 @@ func resolveToPort(port string) node.Resolver {
 }
 
 // routeOverLoopback makes the node reach its parent at the loopback port, and all other nodes as before.
-func (p *Parent) routeOverLoopback(cfg *node.Config) {
+func (p *Parent) routeOverLoopback(cfg *node.Config, hosts *hostname.Resolver) {
 	parentAddress := net.JoinHostPort("127.0.0.1", p.loopbackPort)
 	resolve, dial := cfg.Resolve, cfg.Dial
 	cfg.Resolve = func(ctx context.Context, name string) (string, error) {
@@ -78,17 +79,17 @@ func (p *Parent) routeOverLoopback(cfg *node.Config) {
 		case dial != nil:
 			return dial(ctx, address)
 		}
-		return pace.Redial(ctx, "tcp", address)
+		return hosts.Dial(ctx, address)
 	}
 }
 
-// canListen reports whether a node with this host in its name can listen if node.Config.Listen is left empty.
-func canListen(ctx context.Context, host string) bool {
+// canListen reports whether the host in the node's name is an address of this machine, or a name that resolves.
+func canListen(ctx context.Context, hosts *hostname.Resolver, host string) bool {
 	if net.ParseIP(host) == nil {
 		ctx, cancel := context.WithTimeout(ctx, lookupTime)
 		defer cancel()
-		_, err := net.DefaultResolver.LookupIPAddr(ctx, host)
-		return err == nil
+		_, fallback, err := hosts.Lookup(ctx, host)
+		return err == nil && !fallback
 	}
 	ln, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
 	if err == nil {

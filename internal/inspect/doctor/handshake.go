@@ -101,7 +101,7 @@ func (d *Doctor) wrongName(ctx context.Context, target, actual string, err error
 	if dist.LongName(actual) != dist.LongName(target) {
 		f.Cause, f.Text, f.Fix = causeNameForm, fmt.Sprintf("the node is %s, a %s, not %s", actual, nameForm(actual), target), "use that name"
 	}
-	if _, unknown := d.lookup(ctx, host); unknown != nil && host != "localhost" {
+	if _, _, unknown := d.lookup(ctx, host); unknown != nil {
 		f.Fix = host + " has no address here: change the node's full name to " + target +
 			" (RELEASE_NODE in a Mix release), or give its container a host name that resolves"
 	}
@@ -112,8 +112,7 @@ func (d *Doctor) wrongName(ctx context.Context, target, actual string, err error
 func (d *Doctor) speaksTLS(ctx context.Context, address string) bool {
 	ctx, cancel := context.WithTimeout(ctx, d.StepTimeout)
 	defer cancel()
-	var dialer net.Dialer
-	nc, err := dialer.DialContext(ctx, "tcp", address)
+	nc, err := d.connect(ctx, address)
 	if err != nil {
 		return false
 	}
@@ -126,8 +125,7 @@ func (d *Doctor) speaksTLS(ctx context.Context, address string) bool {
 
 // speaksPlain reports whether the program at address responds to a distribution handshake without TLS.
 func (d *Doctor) speaksPlain(ctx context.Context, target, address string) bool {
-	dialer := net.Dialer{Timeout: d.StepTimeout}
-	nc, err := dialer.DialContext(ctx, "tcp", address)
+	nc, err := d.connect(ctx, address)
 	if err != nil {
 		return false
 	}

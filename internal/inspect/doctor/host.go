@@ -11,6 +11,7 @@ import (
 
 	"gonode/dist"
 	"gonode/epmd"
+	"gonode/internal/util/hostname"
 )
 
 // Host checks this host's name, addresses and epmd. If usesGossip is true, it also checks for multicast support.
@@ -41,9 +42,9 @@ func (d *Doctor) hostname(ctx context.Context) Finding {
 	if strings.Contains(name, ".") {
 		kind = "fully qualified, for erl -name"
 	}
-	addresses, err := d.lookup(ctx, name)
+	addresses, fallback, err := d.lookup(ctx, name)
 	switch {
-	case err != nil:
+	case err != nil || fallback:
 		return Finding{Level: LevelWarn, Check: check, Cause: causeDNS, Err: err,
 			Text: fmt.Sprintf("the host name %s (%s) has no address", name, kind),
 			Fix:  "add it to /etc/hosts or DNS, or use IP addresses in node names"}
@@ -69,10 +70,16 @@ func notLoopback(address string) bool {
 	return ip != nil && !ip.IsLoopback()
 }
 
-func (d *Doctor) lookup(ctx context.Context, host string) ([]string, error) {
+func (d *Doctor) lookup(ctx context.Context, host string) (addresses []string, fallback bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, d.StepTimeout)
 	defer cancel()
-	return net.DefaultResolver.LookupHost(ctx, host)
+	return new(hostname.Resolver).Lookup(ctx, host)
+}
+
+func (d *Doctor) connect(ctx context.Context, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, d.StepTimeout)
+	defer cancel()
+	return new(hostname.Resolver).Dial(ctx, address)
 }
 
 const localEPMDTime = time.Second

@@ -87,12 +87,15 @@ func nameForm(name string) string {
 }
 
 func (d *Doctor) resolve(ctx context.Context, target, host string) ([]string, Finding) {
-	addresses, err := d.lookup(ctx, host)
+	addresses, fallback, err := d.lookup(ctx, host)
 	if err != nil {
 		failed := &epmd.Error{Op: "look up " + target, Addr: host, Reason: epmd.ReasonResolve, Err: err}
 		_, fix := failed.Advice()
 		return nil, bad("dns", target, causeDNS, fmt.Sprintf("the host name %s has no address", host),
 			fix+"; or use an IP address in the node name (erl -name a@10.0.0.1)").because(failed)
+	}
+	if fallback {
+		return addresses, ok("dns", target, host+" doesn't resolve, but it is this host, so nodes here use "+addresses[0])
 	}
 	text := host + " resolves to " + strings.Join(addresses, " ")
 	if d.isSelfRemote() && !slices.ContainsFunc(addresses, notLoopback) {
@@ -199,8 +202,7 @@ func (d *Doctor) notRegistered(ctx context.Context, target, alive, host string, 
 }
 
 func (d *Doctor) dial(ctx context.Context, target, address string) (net.Conn, Finding) {
-	dialer := net.Dialer{Timeout: d.StepTimeout}
-	nc, err := dialer.DialContext(ctx, "tcp", address)
+	nc, err := d.connect(ctx, address)
 	var timeout net.Error
 	switch {
 	case err == nil:

@@ -1,15 +1,12 @@
 package remote
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"os"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +17,7 @@ import (
 	"gonode/dist/handshake"
 	"gonode/epmd"
 	"gonode/internal/cli"
+	"gonode/internal/util/hostname"
 	"gonode/internal/util/input"
 	"gonode/node"
 )
@@ -143,9 +141,7 @@ func (f *Flags) FullName(ctx context.Context, a *cli.App, target string, timeout
 		t.Close()
 		return t.Name
 	}
-	host, _ := os.Hostname()
-	host, _, _ = strings.Cut(host, ".")
-	return target + "@" + cmp.Or(host, "localhost")
+	return target + "@" + hostname.Short()
 }
 
 // openNamed connects to the node with the given full name. If the node at that address reports a different host name,

@@ -1,0 +1,83 @@
+// Package hostname resolves the hosts in node names as Erlang does: if this machine's own name doesn't resolve, which is
+// common on macOS, it stands for the loopback address. See gethostbyname_self in OTP's inet.erl.
+package hostname
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"gonode/internal/util/pace"
+)
+
+const loopback = "127.0.0.1"
+
+// lookupTime is how long Dial waits for DNS to resolve this machine's name before it tries the loopback address.
+const lookupTime = time.Second
+
+// Short returns this machine's name up to the first dot, as in the name of a node started with erl -sname.
+func Short() string {
+	full, _ := os.Hostname()
+	short, _, _ := strings.Cut(full, ".")
+	return cmp.Or(short, "localhost")
+}
+
+// A Resolver looks up and dials hosts. The zero value is ready to use, and its methods are safe for concurrent use.
+type Resolver struct {
+	// Logger, if not nil, receives a message the first time that the Resolver falls back to the loopback address.
+	Logger *slog.Logger
+
+	logged sync.Once
+
+	// Only tests set these fields.
+	machine string
+	dns     func(ctx context.Context, host string) ([]string, error)
+}
+
+// isOwn reports whether host is localhost, or this machine's full or short name.
+func (r *Resolver) isOwn(host string) bool {
+	full, _ := os.Hostname()
+	full = cmp.Or(r.machine, full, "localhost")
+	short, _, _ := strings.Cut(full, ".")
+	return host == "localhost" || strings.EqualFold(host, full) || strings.EqualFold(host, short)
+}
+
+// Lookup returns the addresses of a host. If the host is this machine and its name doesn't resolve before ctx's deadline,
+// the result is the loopback address, and fallback is true.
+func (r *Resolver) Lookup(ctx context.Context, host string) (addresses []string, fallback bool, err error) {
+	lookup := r.dns
+	if lookup == nil {
+		lookup = net.DefaultResolver.LookupHost
+	}
+	addresses, err = lookup(ctx, host)
+	if err == nil || !r.isOwn(host) || errors.Is(ctx.Err(), context.Canceled) {
+		return addresses, false, err
+	}
+	if r.Logger != nil {
+		r.logged.Do(func() {
+			r.Logger.Info("this machine's name doesn't resolve; using the loopback address for it", "host", host, "error", err)
+		})
+	}
+	return []string{loopback}, true, nil
+}
+
+// Dial opens a TCP connection to "host:port" with [pace.Redial], and falls back to the loopback address as Lookup does.
+func (r *Resolver) Dial(ctx context.Context, address string) (net.Conn, error) {
+	if host, port, err := net.SplitHostPort(address); err == nil && r.isOwn(host) {
+		looking, cancel := context.WithTimeout(ctx, lookupTime)
+		defer cancel()
+		if _, fallback, _ := r.Lookup(looking, host); fallback {
+			slow := looking.Err() != nil // the name may yet resolve, to the only address on which the peer listens
+			if conn, err := pace.Redial(ctx, "tcp", net.JoinHostPort(loopback, port)); err == nil || !slow {
+				return conn, err
+			}
+		}
+	}
+	return pace.Redial(ctx, "tcp", address)
+}

@@ -1,0 +1,61 @@
+package hostname
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func noSuchHost(context.Context, string) ([]string, error) {
+	return nil, &net.DNSError{IsNotFound: true}
+}
+
+func noResponse(ctx context.Context, _ string) ([]string, error) { <-ctx.Done(); return nil, ctx.Err() }
+
+func TestOnlyOwnNameFallsBackToLoopback(t *testing.T) {
+	var log strings.Builder
+	r := Resolver{Logger: slog.New(slog.NewTextHandler(&log, nil)), machine: "Office.local", dns: noSuchHost}
+	for _, host := range []string{"Office", "office", "OFFICE.local", "localhost"} {
+		addresses, fallback, err := r.Lookup(t.Context(), host)
+		require.NoError(t, err, host)
+		require.True(t, fallback, host)
+		require.Equal(t, []string{"127.0.0.1"}, addresses, host)
+	}
+	require.Equal(t, 1, strings.Count(log.String(), "host=Office"), "the fallback is logged once")
+	require.Equal(t, 1, strings.Count(log.String(), "\n"))
+
+	for _, host := range []string{"Office2", "Office.example", "local", ""} {
+		_, _, err := r.Lookup(t.Context(), host)
+		require.Error(t, err, host)
+	}
+
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, _, err := r.Lookup(canceled, "Office")
+	require.Error(t, err, "a canceled lookup says nothing about the name")
+}
+
+func TestOwnNameKeepsItsAddress(t *testing.T) {
+	r := Resolver{machine: "Office", dns: func(context.Context, string) ([]string, error) { return []string{"192.0.2.1"}, nil }}
+	addresses, fallback, err := r.Lookup(t.Context(), "Office")
+	require.NoError(t, err)
+	require.False(t, fallback)
+	require.Equal(t, []string{"192.0.2.1"}, addresses)
+}
+
+func TestDialReachesOwnNameWithoutDNS(t *testing.T) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer ln.Close()
+	for _, dns := range []func(context.Context, string) ([]string, error){noSuchHost, noResponse} {
+		r := Resolver{machine: "Office-", dns: dns} // an invalid DNS name, so that no server is queried if the test fails
+		conn, err := r.Dial(t.Context(), "Office-:"+strconv.Itoa(ln.Addr().(*net.TCPAddr).Port))
+		require.NoError(t, err)
+		conn.Close()
+	}
+}
