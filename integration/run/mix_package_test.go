@@ -75,19 +75,21 @@ func TestMixTasks(t *testing.T) {
 	const module, program = "lib/shop/stock.ex", "native/stock/main.go"
 	first := p.read(module)
 	require.Less(t, strings.Count(first, "\n"), 30)
-	require.Contains(t, p.read(".gitignore"), "/priv/native/")
 
 	p.edit(program, `hello\(name\)`, "greet(name)")
 	require.Contains(t, p.runWithStatus(1, "mix gonode.gen --check"), module+" is out of date")
-	p.edit(program, `return node.Serve`, `panic("no database"); $0`)
-	require.Contains(t, p.runWithStatus(1, "mix gonode.gen"), "no database")
+	p.edit(program, `"context"`, `"context"; "os"; "slices"`)
+	p.edit(program, `return node.Serve`, `if !slices.Contains(os.Args, "--drain-time=1s") { panic("no database") }; $0`)
+	require.Regexp(t, `(?s)no database.*mix gonode.gen -- `, p.runWithStatus(1, "mix gonode.gen"))
 	require.Equal(t, first, p.read(module))
 	if !needs.Asked("all") {
 		return
 	}
 
-	p.edit(program, `panic\("no database"\); `, "")
-	p.run("GOOS=windows GOFLAGS='-mod=mod -buildvcs=false' mix gonode.gen && mix gonode.gen --check")
+	p.edit(program, `"stock"`, `"store"`)
+	require.Contains(t, p.runWithStatus(1, "mix gonode.gen -- --drain-time=1s"), "NEW_NAME --child native/stock --module Shop.Stock")
+	p.edit(program, `; "os"; "slices"|if !slices.*}; `, "")
+	p.run("GOOS=windows GOFLAGS=-mod=mod mix gonode.gen store --child native/stock --module Shop.Stock && mix gonode.gen --check")
 	require.Contains(t, p.read(module), "def greet(name)")
 	require.Contains(t, p.runWithStatus(1, commands[1]), "native/stock exists")
 	require.FileExists(t, filepath.Join(p.dir, program))
@@ -103,6 +105,29 @@ func TestMixTasks(t *testing.T) {
 		{:ok, "Hello, you!"} = Shop.Stock.greet("you")
 		{:ok, stream} = Shop.Prices.open_stream(fn -> Shop.Prices.export([1, 2]) end)
 		[1, 2] = Enum.to_list(stream)'`)
+}
+
+// TestHexPackageIsComplete adds a service to a project whose dependency has only the files that mix.exs lists for Hex.
+func TestHexPackageIsComplete(t *testing.T) {
+	needs.Release(t)
+	needs.Elixir(t)
+	t.Parallel()
+	p := newMixProject(t, usualElixir)
+	gonode := filepath.Join(p.dir, "gonode")
+	p.run(fmt.Sprintf(`cd '%s' && elixir -e 'Mix.start(); Code.require_file("mix.exs")
+		package = Mix.Project.config()[:package]
+		for top <- package[:files], file <- [top | Path.wildcard(top <> "/**")],
+		    File.regular?(file) and not String.contains?(file, package[:exclude_patterns]) do
+		  File.mkdir_p!(Path.join(%[2]q, Path.dirname(file)))
+		  File.cp!(file, Path.join(%[2]q, file))
+		end'`, checkout(t), gonode))
+
+	const packages = "go list -deps -f '{{if .Module}}{{if .Module.Main}}{{.ImportPath}}{{end}}{{end}}' "
+	public := "$(go list ./... | grep -vE '/(internal|examples)(/|$)')"
+	require.Equal(t, p.run("cd '"+checkout(t)+"' && "+packages+public), p.run("cd gonode && "+packages+public))
+
+	commands := newShop(p, fmt.Sprintf("{:gonode, path: %q}", gonode))
+	p.run(commands[1] + " && mix test")
 }
 
 // TestCommandsInMixDocWork runs the three commands in docs/mix.md, with a Git dependency and an empty home directory.
@@ -127,7 +152,7 @@ func TestCommandsInMixDocWork(t *testing.T) {
 			p.run(commands[0] + " && " + commands[1])
 			require.Contains(t, p.run("echo '"+sayHello+"; System.halt()' | "+commands[2]), `{:ok, "Hello, you!"}`)
 			p.run("cd native/stock && go vet") // run go vet as an editor would, without the Go workspace that Mix sets up
-			p.run("mix test && PATH=" + p.bin + ":" + withoutGo(t) + " mix test")
+			p.run("mix test && PATH=" + p.bin + ":" + withoutGo(t) + " mix test --force")
 			eval := p.c.Shell(fmt.Sprintf("exec %s eval 'Application.ensure_all_started(:shop); %s'", p.release(), sayHello), asRelease(t, ""))
 			eval.Prints("Hello, you!")
 

@@ -91,7 +91,6 @@ func copyMixProject(t *testing.T, e elixir, source, program string, withPackage 
 	p := newMixProject(t, e)
 	require.NoError(t, os.CopyFS(p.dir, os.DirFS(source)))
 	require.NoError(t, os.RemoveAll(filepath.Join(p.dir, "_build")))
-	require.NoError(t, os.MkdirAll(filepath.Join(p.dir, "priv"), 0o700)) // so that all environments share the executable
 	p.write(program+"/go.mod", "module program\n\ngo 1.26\n")
 	dependency := fmt.Sprintf("{:gonode, path: %q}", checkout(t))
 	if !withPackage {
@@ -150,12 +149,13 @@ func (p *mixProject) write(file, text string) {
 	require.NoError(p.c.T, os.WriteFile(path, []byte(text), 0o600))
 }
 
-// start starts a command in the project. Nodes get a cookie, so that they don't create ~/.erlang.cookie.
+// start starts a command in the project. Nodes get a cookie, so that they don't create ~/.erlang.cookie. Go has its
+// default flags; an empty GOFLAGS would not override go env -w.
 func (p *mixProject) start(line string) *harness.Program {
 	p.c.T.Helper()
 	return p.c.Shell("PATH='"+p.bin+"':$PATH; "+line, func(cmd *exec.Cmd) {
 		cmd.Dir = p.dir
-		cmd.Env = append(cmd.Env, "ERL_AFLAGS=-setcookie of-mix "+lightBEAM, "GOFLAGS=-buildvcs=false", "GOWORK=", "LANG=C.UTF-8")
+		cmd.Env = append(cmd.Env, "ERL_AFLAGS=-setcookie of-mix "+lightBEAM, "GOFLAGS= ", "GOWORK=", "LANG=C.UTF-8")
 		cmd.Env = append(cmd.Env, p.env...)
 	})
 }
@@ -190,7 +190,9 @@ func (p *mixProject) release() string {
 func TestMixExample(t *testing.T) {
 	eachElixir(t, func(t *testing.T, e elixir) {
 		p := copyExample(t, e)
+		p.write("priv/native/stock", "") // where earlier versions have left their executable
 		script := p.release()
+		require.Len(t, strings.Fields(p.run("find _build/prod/rel -name stock -type f")), 1)
 		subtest := func(name string, test func(t *testing.T, c *harness.Cluster)) {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()

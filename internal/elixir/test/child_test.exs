@@ -3,7 +3,7 @@ defmodule Gonode.ChildTest do
   use ExUnit.Case
   import Gonode.TestHelpers
 
-  alias Gonode.{Acceptor, Build, Child, Parent, Program, Service, Transport}
+  alias Gonode.{Acceptor, Child, Parent, Program, Service, Transport}
 
   setup do
     dir = Path.join(System.tmp_dir!(), "gonode-#{System.pid()}-#{System.unique_integer()}")
@@ -21,7 +21,7 @@ defmodule Gonode.ChildTest do
   @tag :capture_log
   test "an executable that can't run is explained", %{client: client, dir: dir} do
     path = Path.join(dir, "program")
-    assert start_error(client, path) =~ ":enoent"
+    assert start_error(client, path) =~ "has not been built"
 
     for {content, expected} <- [
           {"\x7FELF for another platform", "another platform"},
@@ -33,7 +33,7 @@ defmodule Gonode.ChildTest do
       assert start_error(client, path) =~ expected
     end
 
-    assert start_error(client, Path.join(path, "priv/native/stock")) =~ "escript"
+    assert start_error(client, Path.join(path, "ebin/stock")) =~ "escript"
   end
 
   test "an unnamed node gets a fixed name, and its child a unique one", %{client: client} do
@@ -210,31 +210,4 @@ defmodule Gonode.ChildTest do
   end
 
   defp exit_program(child, status), do: Port.command(:sys.get_state(child).port, "#{status}\n")
-
-  describe "without Go or the source" do
-    setup do
-      path = System.get_env("PATH")
-      on_exit(fn -> System.put_env("PATH", path) end)
-      System.put_env("PATH", "/missing")
-    end
-
-    test "the build says what is missing", %{client: client, dir: dir} do
-      assert_raise RuntimeError, ~r"COPY native/stock", fn -> Build.run(client) end
-      client = put_in(client.program.dir, dir)
-      assert_raise RuntimeError, ~r/go is not in the PATH/, fn -> Build.run(client) end
-    end
-
-    test "an existing executable is used until it changes", %{client: client} do
-      path = Program.path(client.program)
-      File.mkdir_p!(Path.dirname(path))
-      File.write!(path, "first")
-      on_exit(fn -> File.rm!(path) end)
-
-      {build, notice} = ExUnit.CaptureIO.with_io(fn -> Build.run(client) end)
-      assert notice =~ "Using the existing"
-      refute Build.recompile?(build)
-      File.write!(path, "second")
-      assert Build.recompile?(build)
-    end
-  end
 end

@@ -31,7 +31,7 @@ defmodule Mix.GonodeTest do
 
   defp source_file(name), do: Path.join(hd(Mix.Project.config()[:elixirc_paths]), name)
 
-  test "a workspace has the newer Go version, and gonode's replacements under any module name" do
+  test "a workspace has the newer Go version, the program's settings and gonode's replacements" do
     gonode = """
     module example.org/acme/gonode/v2
     go 1.26.0
@@ -44,6 +44,12 @@ defmodule Mix.GonodeTest do
     program = """
     module shop/stock
     go 1.9
+    toolchain go1.26.1
+    godebug a=1 // for the database (old)
+    godebug (\r
+    \t// a comment\r
+    \tb=0\r
+    )
     replace example.org/acme/gonode/v2 => ../../deps/gonode
     require (
     \texample.org/acme/gonode/v2 v2.0.0
@@ -55,6 +61,9 @@ defmodule Mix.GonodeTest do
 
     assert Workspace.render(program, gonode) == """
            go 1.26.0
+           toolchain go1.26.1
+           godebug a=1
+           godebug b=0
            use "#{File.cwd!()}/my program"
            use "#{gonode.dir}"
            replace example.org/acme/gonode/v2 v2.0.0 => "#{gonode.dir}"
@@ -69,6 +78,34 @@ defmodule Mix.GonodeTest do
     assert Modules.children() == [{file, Shop.Stock, [name: :stock, dir: "native/stock"]}]
     assert Modules.file!(Shop.Stock) == file
     assert Modules.file!(Shop.Prices) == "lib/shop/prices.ex"
+  end
+
+  test "a module with a merge conflict is found" do
+    file =
+      write(source_file("stock.ex"), """
+      defmodule Shop.Stock do
+        # This file is generated. Do not edit it.
+        use Gonode.Service,
+          name: :"in stock",
+          dir: "native/stock",
+      <<<<<<< HEAD
+          fingerprint: "1",
+      =======
+          fingerprint: "2",
+      >>>>>>> other
+          otp_app: :web
+      end
+      """)
+
+    options = [name: :"in stock", dir: "native/stock", otp_app: :web]
+    assert Modules.children() == [{file, Shop.Stock, options}]
+    assert Modules.file!(Shop.Stock) == file
+    refute Modules.current?(file, @generated)
+  end
+
+  test "mix gonode.gen says so if it finds no module" do
+    assert ExUnit.CaptureIO.capture_io(fn -> Mix.Tasks.Gonode.Gen.run(["--check"]) end) =~
+             "no module"
   end
 
   test "a file that is not generated is never replaced" do

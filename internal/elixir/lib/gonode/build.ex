@@ -2,52 +2,52 @@ defmodule Gonode.Build do
   @moduledoc "Builds a Go program while Mix compiles its module, and detects when it has changed."
 
   alias Gonode.Child
+  alias Gonode.Go
   alias Gonode.Program
   alias Gonode.Settings
+  alias Gonode.Sources
 
-  @typedoc "The result of a build. `:sources` is `:prebuilt` if Go was not available."
+  @typedoc "The result of a build. It has no `:sources` if Mix has not built the program."
   @type t :: %{
           client: Settings.client(),
-          output: Path.t(),
-          sources: [Path.t()] | :prebuilt,
-          checksum: binary()
+          setup: (Program.t() -> setup()),
+          sources: [Sources.t()],
+          checksum: binary(),
+          state: term()
         }
 
-  @typedoc "The environment of the go command, and the directories whose files don't change."
-  @type setup :: %{env: [{String.t(), String.t()}], pinned: [Path.t()]}
-
-  # Makes `go list` print the local files and directories that the program is built from.
-  @sources ~S"""
-  {{with .Module}}{{if or .Main (and .Replace (not .Replace.Version))}}
-  {{.GoMod}}
-  {{$.Dir}}
-  {{range $.EmbedFiles}}{{$.Dir}}/{{.}}/..
-  {{end}}{{end}}{{end}}
+  @typedoc """
+  The environment of the go command, the directories whose files Mix watches itself, and a function
+  that prints advice while Go builds.
   """
+  @type setup :: %{env: Go.env(), pinned: [Path.t()], advise: (-> term())}
 
   @doc """
   Builds the program of a module, and restarts it if it is running and has changed.
 
-  Without Go or the program's source, an existing executable is used as it is.
+  If that is impossible, it uses the executable in `priv/native`, or that of the last build if
+  nothing has changed. Without either, it raises, unless only Go is missing in development.
   """
   @spec run(Settings.client(), (Program.t() -> setup())) :: t()
-  def run(%{program: program} = client, setup \\ fn _ -> %{env: [], pinned: []} end) do
-    output = Path.join(Mix.Project.app_path(), Program.relative_path(program))
-    output = Path.relative_to_cwd(output)
+  def run(%{program: program} = client, setup \\ &__MODULE__.plain_setup/1) do
+    program.app ||
+      raise "#{inspect(client.module)} runs a Go program, so it must be in a Mix project\n" <>
+              ~s/A script can depend on that project: Mix.install([{:shop, path: "shop"}])/
 
     {sources, checksum} =
-      if missing_prerequisite(program) != nil and File.regular?(output) do
-        Mix.shell().info("Using the existing #{output}, because #{program.dir} can't be built")
-        {:prebuilt, ""}
-      else
-        # The modules for several services of one program are compiled at the same time.
-        :global.trans({output, self()}, fn -> build(program, output, setup) end, [node()])
+      case missing_prerequisite(program) do
+        nil -> exclusively(program, fn -> build(program, setup.(program)) end)
+        problem -> fall_back(program, problem)
       end
 
     Child.refresh(client)
     Child.check(client)
-    %{client: client, output: output, sources: sources, checksum: with_build_id(checksum, output)}
+    %{client: client, setup: setup, sources: sources, checksum: checksum, state: state(program)}
   end
+
+  @doc "Returns how to build a program with its own `go.mod`."
+  @spec plain_setup(Program.t()) :: setup()
+  def plain_setup(program), do: %{env: Go.env!(program.dir), pinned: [], advise: fn -> :ok end}
 
   @doc """
   Returns whether a module must be compiled again.
@@ -63,22 +63,14 @@ defmodule Gonode.Build do
 
   @doc "Returns the program's source files within the Mix project."
   @spec project_files(t()) :: [Path.t()]
-  def project_files(%{sources: :prebuilt}), do: []
-  def project_files(build), do: files(Enum.filter(build.sources, &(Path.type(&1) == :relative)))
+  def project_files(build) do
+    Enum.filter(Sources.files(build.sources), &(Path.type(&1) == :relative))
+  end
 
   @doc "Raises unless Go and the program's source are available."
   @spec ensure_possible!(%{:dir => Path.t(), optional(atom()) => term()}) :: :ok
   def ensure_possible!(program) do
     if message = missing_prerequisite(program), do: raise(message), else: :ok
-  end
-
-  @doc "Runs the go command in `dir`, and returns its output. Raises if it fails."
-  @spec go!(Path.t(), [String.t()], [{String.t(), String.t()}]) :: String.t()
-  def go!(dir, args, env) do
-    case System.cmd("go", args, cd: dir, env: env, stderr_to_stdout: true) do
-      {output, 0} -> output
-      {output, _} -> raise "go #{hd(args)} failed in #{dir}:\n#{output}"
-    end
   end
 
   defp missing_prerequisite(%{dir: dir}) do
@@ -96,52 +88,118 @@ defmodule Gonode.Build do
     end
   end
 
-  # The checksum is computed first, so that a change during the build causes another one.
-  defp build(program, output, setup) do
-    ensure_possible!(program)
-    %{env: env, pinned: pinned} = setup.(program)
+  # The modules for several services of one program are compiled at the same time.
+  defp exclusively(program, fun), do: :global.trans({output(program), self()}, fun, [node()])
 
-    sources =
-      go!(program.dir, ["list", "-e", "-deps", "-f", @sources], env)
-      |> String.split("\n")
-      |> Enum.filter(&(Path.type(&1) == :absolute))
-      |> Enum.map(&Path.expand/1)
-      |> Enum.reject(&String.starts_with?(&1, Enum.map(pinned, fn dir -> dir <> "/" end)))
-      |> Enum.map(&Path.relative_to_cwd/1)
-      |> Enum.uniq()
+  # The checksums are computed first, so that a change during the build causes another one.
+  defp build(program, setup) do
+    sources = Sources.list!(program.dir, setup.env)
+    advice = Task.async(setup.advise)
+    watched = Sources.outside(sources, setup.pinned)
+    result = {watched, Sources.checksum(watched)}
+    checksum = Sources.checksum(sources)
 
-    checksum = checksum(sources)
-    go!(program.dir, ["build", "-o", Path.expand(output)], env)
-    {sources, checksum}
+    go_build!(program, setup)
+    remove_prebuilt(program)
+    record = {sources, checksum, settings(), Program.build_id(output(program)), result}
+    File.mkdir_p!(Path.dirname(record_path(program)))
+    File.write!(record_path(program), :erlang.term_to_binary(record))
+    Task.await(advice, :infinity)
+    result
   end
 
-  defp stale?(%{sources: :prebuilt} = build) do
-    missing_prerequisite(build.client.program) == nil or
-      build.checksum != with_build_id("", build.output)
+  defp go_build!(program, setup) do
+    Go.run!(program.dir, ["build", "-o", output(program)], setup.env)
   end
 
-  defp stale?(build), do: build.checksum != with_build_id(checksum(build.sources), build.output)
+  defp fall_back(program, problem) do
+    prebuilt = Program.prebuilt_path(program)
 
-  # The executable can change while the sources don't, because Mix environments may share one priv.
-  defp with_build_id(checksum, output), do: checksum <> (Program.build_id(output) || "")
+    cond do
+      File.regular?(prebuilt) ->
+        Mix.shell().info("Using the existing #{prebuilt}, because #{program.dir} can't be built")
+        if Program.built_path(program) != prebuilt, do: File.rm(output(program))
+        {[], Sources.checksum([])}
 
-  defp checksum(sources) do
-    settings = Enum.map(~w(GOOS GOARCH GOFLAGS CGO_ENABLED), &System.get_env(&1, "-"))
-    :erlang.md5([settings | Enum.map(files(sources), &[&1, File.read!(&1)])])
-  end
+      result = unchanged_result(program) ->
+        result
 
-  defp files(paths) do
-    for path <- paths,
-        file <- [path | entries(path)],
-        not String.starts_with?(Path.basename(file), "."),
-        not String.ends_with?(file, "_test.go") and File.regular?(file),
-        do: file
-  end
+      # An editor may compile the project without Go in its PATH.
+      development?() and File.dir?(program.dir) ->
+        Mix.shell().info("The Go program won't start: " <> problem)
+        File.rm(output(program))
+        remove_prebuilt(program)
+        {[], Sources.checksum([])}
 
-  defp entries(path) do
-    case File.ls(path) do
-      {:ok, names} -> Enum.map(Enum.sort(names), &Path.join(path, &1))
-      {:error, _} -> []
+      true ->
+        raise problem
     end
+  end
+
+  # Returns the result of the last build if it is still valid. A machine without Go needn't have
+  # Go's settings, but it must not ask for others.
+  defp unchanged_result(program) do
+    with {:ok, binary} <- File.read(record_path(program)),
+         {sources, checksum, settings, id, result} <- :erlang.binary_to_term(binary),
+         true <- Sources.checksum(sources) == checksum and settings() -- settings == [],
+         true <- Program.build_id(output(program)) == id do
+      result
+    else
+      _ -> nil
+    end
+  end
+
+  # Earlier versions built into priv/native. If the project had no priv, they also created one in
+  # the build directory, which keeps Mix from linking the project's.
+  defp remove_prebuilt(program) do
+    prebuilt = Program.prebuilt_path(program)
+    app = Mix.Project.app_path()
+
+    if Program.built_path(program) != prebuilt do
+      for path <- [prebuilt, Path.join(app, prebuilt)],
+          File.rm(path) == :ok,
+          do: File.rmdir(Path.dirname(path))
+
+      File.rmdir(Path.join(app, "priv"))
+    end
+  end
+
+  defp stale?(%{client: %{program: program}} = build) do
+    cond do
+      build.state != state(program) or build.checksum != Sources.checksum(build.sources) -> true
+      build.sources != [] and development?() -> false
+      missing_prerequisite(program) != nil -> false
+      true -> build.sources == [] or changed_by_go?(build)
+    end
+  end
+
+  # Only Go knows everything that affects a build. If it fails, the compilation reports why.
+  defp changed_by_go?(%{client: %{program: program}} = build) do
+    exclusively(program, fn -> go_build!(program, build.setup.(program)) end)
+    build.state != state(program)
+  rescue
+    RuntimeError -> true
+  end
+
+  defp state(program) do
+    executables = [output(program), Program.prebuilt_path(program)]
+    {development?(), settings(), Enum.map(executables, &Program.build_id/1)}
+  end
+
+  defp settings do
+    for name <- ~w(GOOS GOARCH GOFLAGS CGO_ENABLED),
+        value = System.get_env(name),
+        do: {name, value}
+  end
+
+  # Mix compiles dependencies in :prod, but into the directory of the main project's environment.
+  defp development? do
+    Mix.env() in [:dev, :test] or Path.basename(Mix.Project.build_path()) in ["dev", "test"]
+  end
+
+  defp output(program), do: Path.expand(Program.built_path(program), Mix.Project.app_path())
+
+  defp record_path(program) do
+    Path.join([Mix.Project.manifest_path(), "gonode", program.name, "build.etf"])
   end
 end

@@ -116,7 +116,6 @@ defmodule Gonode.Child do
       program: program,
       options: options,
       node: Program.node_name(program),
-      path: options[:path] || Program.path(program),
       phase: :running,
       launched: nil,
       build_id: nil,
@@ -238,7 +237,10 @@ defmodule Gonode.Child do
     end
   end
 
-  defp current?(state), do: state.build_id == Program.build_id(state.path)
+  defp current?(state), do: state.build_id == Program.build_id(path(state))
+
+  # A compilation can replace a prebuilt executable with one in another directory.
+  defp path(state), do: state.options[:path] || Program.path(state.program)
 
   # A new connection would replace that of the predecessor, which may still be finishing calls.
   defp launch(state) do
@@ -246,7 +248,7 @@ defmodule Gonode.Child do
       Process.send_after(self(), :launch, 10)
       state
     else
-      open(%{state | launched: now(), build_id: Program.build_id(state.path)})
+      open(%{state | launched: now(), build_id: Program.build_id(path(state))})
     end
   end
 
@@ -255,7 +257,7 @@ defmodule Gonode.Child do
     env = Parent.environment(state.node, Acceptor.port(acceptor), options[:env] || [])
     state = %{state | acceptor: acceptor}
 
-    case Program.open(state.path, options[:args] || [], env) do
+    case Program.open(path(state), options[:args] || [], env) do
       {:ok, port, os_pid} ->
         Process.send_after(self(), {:not_connected, port}, 1000)
         %{state | port: port, os_pid: os_pid}
@@ -278,7 +280,7 @@ defmodule Gonode.Child do
     if state.port, do: send(state.port, {self(), :close})
     Acceptor.close(state.acceptor)
     silent? = state.pid == nil and not Output.pending?(state.output)
-    message = Program.explain_exit(state.path, status, silent?)
+    message = Program.explain_exit(path(state), status, silent?)
     lines = [message | Output.plain_lines(state.output)]
     asked_to_stop? = state.phase == :stopping or match?({:replacing, _}, state.phase)
     errors = if asked_to_stop? and status in [0, :unknown], do: [], else: lines

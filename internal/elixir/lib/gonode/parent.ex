@@ -80,11 +80,22 @@ defmodule Gonode.Parent do
     [name, host] = :string.split(Atom.to_charlist(node()), ~c"@")
 
     with {:ok, 0} <- :erl_epmd.listen_port_please(name, host),
-         {:port, port, _} <- :net_kernel.epmd_module().port_please(name, {127, 0, 0, 1}) do
+         {:port, port, _} <- port_please(:net_kernel.epmd_module(), name) do
       port
     else
       {:ok, port} -> port
       _ -> nil
+    end
+  end
+
+  # A custom epmd module may have either arity.
+  defp port_please(epmd, name) do
+    Code.ensure_loaded(epmd)
+
+    cond do
+      function_exported?(epmd, :port_please, 2) -> epmd.port_please(name, {127, 0, 0, 1})
+      function_exported?(epmd, :port_please, 3) -> epmd.port_please(name, {127, 0, 0, 1}, 5000)
+      true -> :noport
     end
   end
 

@@ -19,6 +19,10 @@ defmodule Gonode.Program do
 
   @type status :: integer() | :unknown | :not_connected | {:error, term()}
 
+  # Unlike priv, ebin is separate for each Mix environment. Before Elixir 1.12, a file in it is no
+  # longer executable after mix release has copied it.
+  @built_dir if Version.match?(System.version(), ">= 1.12.0"), do: "ebin", else: "priv/native"
+
   @doc """
   Returns the program's node name, such as `web1_shop_stock@host` on the node `web1@host`.
 
@@ -40,16 +44,27 @@ defmodule Gonode.Program do
     :"#{Enum.join(parts, "_")}@#{host}"
   end
 
-  @doc "Returns the path of the executable, relative to the application's directory."
-  @spec relative_path(t()) :: Path.t()
-  def relative_path(program) do
-    suffix = if match?({:win32, _}, :os.type()), do: ".exe", else: ""
-    Path.join("priv/native", program.name <> suffix)
+  @doc "Returns where Mix builds the executable, relative to the application's directory."
+  @spec built_path(t()) :: Path.t()
+  def built_path(program), do: Path.join(@built_dir, file_name(program))
+
+  @doc "Returns where a user may put the executable, relative to the project or the application."
+  @spec prebuilt_path(t()) :: Path.t()
+  def prebuilt_path(program), do: Path.join("priv/native", file_name(program))
+
+  @doc "Returns the name of the executable."
+  @spec file_name(%{:name => String.t(), optional(atom()) => term()}) :: String.t()
+  def file_name(program) do
+    if match?({:win32, _}, :os.type()), do: program.name <> ".exe", else: program.name
   end
 
   @doc "Returns the path of the executable at run time."
   @spec path(t()) :: Path.t()
-  def path(program), do: Application.app_dir(program.app, relative_path(program))
+  def path(program) do
+    built = Application.app_dir(program.app, built_path(program))
+    prebuilt = Application.app_dir(program.app, prebuilt_path(program))
+    if not File.exists?(built) and File.exists?(prebuilt), do: prebuilt, else: built
+  end
 
   @doc "Returns a value that differs between builds of an executable, or `nil` if it is missing."
   @spec build_id(Path.t()) :: binary() | nil
@@ -98,6 +113,11 @@ defmodule Gonode.Program do
 
   def explain_exit(path, {:error, :enotdir}, _silent?) do
     "can't run #{path}: an escript cannot contain a Go program; use mix release"
+  end
+
+  def explain_exit(path, {:error, :enoent}, _silent?) do
+    "can't run #{path}: :enoent\n" <>
+      "The Go program has not been built. Compile its application with go in the PATH."
   end
 
   def explain_exit(path, {:error, reason}, _silent?), do: "can't run #{path}: #{inspect(reason)}"

@@ -34,8 +34,12 @@ defmodule Gonode.Service do
   If the module has a `:dir`, `mix compile` builds the Go program in that directory, and the module
   runs it as the child of a supervisor.
 
-    * A change in any local package that the program imports, in `go.mod` or in an embedded file
-      causes a build. Tests and hidden files don't. The build ignores `vendor` and `go.work`.
+    * In `dev` and `test`, a change to `go.mod`, or to a source file or an embedded file of any
+      local package that the program imports, causes a build. After you change Go or its settings,
+      run `mix compile --force`. Other environments run `go build` every time.
+
+    * The build ignores `vendor` and `go.work`. It records no Git commit in the executable, unless
+      `GOFLAGS` has `-buildvcs`.
 
     * The program's node is named after this one, the application and the program, such as
       `web1_shop_stock@host` for `web1@host`, or `shop_stock@host` for `shop@host`.
@@ -74,6 +78,9 @@ defmodule Gonode.Service do
       @client Gonode.Service.client(__MODULE__, unquote(options))
       @before_compile Gonode.Service
 
+      # Mix recompiles a module that calls Mix.Project whenever mix.exs changes.
+      Gonode.Service.check_dependency(Mix.Project.config()[:deps])
+
       unquote(if options[:dir], do: child_functions())
       unquote(if options[:streams], do: shutdown_error())
     end
@@ -109,6 +116,18 @@ defmodule Gonode.Service do
     else
       Map.put(client, :node, Keyword.fetch!(options, :node))
     end
+  end
+
+  @doc false
+  @spec check_dependency([tuple()]) :: :ok
+  def check_dependency(deps) do
+    with dep when dep != nil <- List.keyfind(deps, :gonode, 0),
+         options when is_list(options) <- List.last(Tuple.to_list(dep)),
+         false <- options[:runtime] do
+      Mix.shell().info("A release needs gonode at run time; remove runtime: false in mix.exs")
+    end
+
+    :ok
   end
 
   defp program_name(dir) do

@@ -7,26 +7,37 @@ defmodule Mix.Gonode.Generator do
 
   alias Gonode.Build
   alias Gonode.Child
+  alias Gonode.Go
   alias Gonode.Parent
+  alias Gonode.Program
   alias Gonode.Service
   alias Mix.Gonode.Workspace
 
-  @doc "Builds and starts a program, and asks it for `module`. The options are those of `use`."
-  @spec from_child!(module(), keyword()) :: String.t()
-  def from_child!(module, options) do
+  @doc """
+  Builds a program, starts it with `args`, and asks it for `module`.
+
+  The options are those of `use`.
+  """
+  @spec from_child!(module(), keyword(), [String.t()]) :: String.t()
+  def from_child!(module, options, args \\ []) do
     %{program: program} = client = Service.client(module, Keyword.delete(options, :fingerprint))
     Build.ensure_possible!(program)
     path = build!(program.dir, ".", program.name, Workspace.setup(program).env)
     Parent.start_node()
 
-    case Child.start_link(client, path: path, env: [GONODE_LOG_LEVEL: "warn"]) do
+    case Child.start_link(client, path: path, args: args, env: [GONODE_LOG_LEVEL: "warn"]) do
       {:ok, pid} ->
         result = Child.describe(client, %{package: true, app: to_string(options[:otp_app])})
         GenServer.stop(pid)
-        source!(result, program)
+        source!(result, client)
 
       {:error, reason} ->
-        raise "#{program.dir} failed to start: #{reason}"
+        raise """
+        #{program.dir} failed to start: #{reason}
+
+        This task doesn't use the :env and :args of the child specification. If the program needs
+        them, pass them like this: NAME=value mix gonode.gen -- --flag value\
+        """
 
       :ignore ->
         raise "#{program.dir} is already running on this node"
@@ -37,7 +48,8 @@ defmodule Mix.Gonode.Generator do
   @spec from_node!([String.t()]) :: String.t()
   def from_node!(args) do
     System.find_executable("go") || raise "generating a module needs go in the PATH"
-    path = build!(Workspace.gonode().dir, "./cmd/gonode", "gonode", [{"GOWORK", "off"}])
+    dir = Workspace.gonode().dir
+    path = build!(dir, "./cmd/gonode", "gonode", [{"GOWORK", "off"} | Go.env!(dir)])
 
     case System.cmd(path, ["client", "--package" | args]) do
       {source, 0} -> source
@@ -47,12 +59,18 @@ defmodule Mix.Gonode.Generator do
 
   # The executable is separate from the application's, which may be for another platform.
   defp build!(dir, package, name, env) do
-    suffix = if match?({:win32, _}, :os.type()), do: ".exe", else: ""
-    path = Path.join([Mix.Project.manifest_path(), "gonode", name, name <> suffix])
-    Build.go!(dir, ["build", "-o", path, package], env ++ Workspace.host_env(dir))
+    file = Program.file_name(%{name: name})
+    path = Path.join([Mix.Project.manifest_path(), "gonode", name, file])
+    Go.run!(dir, ["build", "-o", path, package], env ++ Workspace.host_env(dir))
     path
   end
 
-  defp source!({:ok, %{source: source}}, _program), do: source
-  defp source!({:error, reason}, program), do: raise("#{program.dir}: #{reason}")
+  defp source!({:ok, %{source: source}}, _client), do: source
+
+  defp source!({:error, "there is no service" <> _ = reason}, %{program: %{dir: dir}} = client) do
+    raise "#{dir}: #{reason}\nIf you have renamed the service, run: " <>
+            "mix gonode.gen NEW_NAME --child #{dir} --module #{inspect(client.module)}"
+  end
+
+  defp source!({:error, reason}, client), do: raise("#{client.program.dir}: #{reason}")
 end

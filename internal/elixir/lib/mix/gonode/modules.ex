@@ -6,9 +6,8 @@ defmodule Mix.Gonode.Modules do
   @doc "Returns the file, the name and the options of each module that runs a Go program."
   @spec children() :: [{Path.t(), module(), keyword()}]
   def children do
-    for {file, source} <- generated(),
-        source =~ "use Gonode.Service",
-        {module, options} <- parse(file, source),
+    for {file, module, source} <- generated(),
+        options = options(source),
         options[:dir] != nil,
         do: {file, module, options}
   end
@@ -24,10 +23,9 @@ defmodule Mix.Gonode.Modules do
   @spec file!(module()) :: Path.t()
   def file!(module) do
     usual = "lib/#{Macro.underscore(module)}.ex"
-    first_line = "defmodule #{inspect(module)} do"
 
-    case Enum.find(generated(), fn {_, source} -> String.starts_with?(source, first_line) end) do
-      {file, _source} -> file
+    case List.keyfind(generated(), module, 1) do
+      {file, _module, _source} -> file
       nil -> if File.exists?(usual), do: raise("#{usual} already exists"), else: usual
     end
   end
@@ -60,18 +58,21 @@ defmodule Mix.Gonode.Modules do
     end
   end
 
+  # The files are searched instead of parsed, because a merge may have left conflicts in them.
   defp generated do
     for dir <- Mix.Project.config()[:elixirc_paths],
         file <- Path.wildcard(Path.join(dir, "**/*.ex")),
         source = File.read!(file),
         source =~ @marker,
-        do: {file, source}
+        [_, name] <- [Regex.run(~r/^defmodule (\S+) do/m, source)],
+        do: {file, Module.concat([name]), source}
   end
 
-  defp parse(file, source) do
-    for {:defmodule, _, [{:__aliases__, _, name}, [do: {:__block__, _, body}]]} <-
-          [Code.string_to_quoted!(source, file: file)],
-        {:use, _, [{:__aliases__, _, [:Gonode, :Service]}, options]} <- body,
-        do: {Module.concat(name), options}
+  # Returns the options of `use` that a new module keeps.
+  defp options(source) do
+    for [statement] <- [Regex.run(~r/use Gonode\.Service,.*?(?:\n\s*\n|\z)/s, source)],
+        key <- [:name, :dir, :otp_app],
+        [_, value] <- [Regex.run(~r/\b#{key}:\s+(:?"(?:[^"\\]|\\.)*"|:[^\s,]+)/, statement)],
+        do: {key, Code.string_to_quoted!(value)}
   end
 end

@@ -10,6 +10,11 @@ defmodule Mix.Tasks.Gonode.Gen do
   each program, so whatever `Options.Start` needs, such as a database, must be available. If
   anything fails, the old file stays as it is.
 
+  The task doesn't use the `:env` and `:args` of the child specification. The program inherits the
+  task's environment, and gets the arguments that follow `--`:
+
+      $ STOCK_FILE=stock.csv mix gonode.gen -- --currency EUR
+
   To add a module for a service of a program in the project, name the service and the directory:
 
       $ mix gonode.gen prices --child native/stock
@@ -34,14 +39,22 @@ defmodule Mix.Tasks.Gonode.Gen do
 
   @impl true
   def run(args) do
+    {args, rest} = Enum.split_while(args, &(&1 != "--"))
+    program_args = Enum.drop(rest, 1)
     check? = "--check" in args
 
     case List.delete(args, "--check") do
-      [] -> in_each_project(fn -> update_children(check?) end)
-      [service | flags] -> generate(service, flags, check?)
+      [] -> update_all(program_args, check?)
+      [service | flags] -> generate(service, flags, program_args, check?)
     end
   rescue
     error in RuntimeError -> Mix.raise(error.message)
+  end
+
+  defp update_all(args, check?) do
+    if List.flatten(in_each_project(fn -> update_children(args, check?) end)) == [] do
+      Mix.shell().info("Found no module of the Mix package that runs a Go program")
+    end
   end
 
   defp in_each_project(fun) do
@@ -55,13 +68,13 @@ defmodule Mix.Tasks.Gonode.Gen do
     end
   end
 
-  defp update_children(check?) do
+  defp update_children(args, check?) do
     for {file, module, options} <- Modules.children() do
-      save(file, Generator.from_child!(module, options), check?)
+      save(file, Generator.from_child!(module, options, args), check?)
     end
   end
 
-  defp generate(service, flags, check?) do
+  defp generate(service, flags, args, check?) do
     if Mix.Project.umbrella?(), do: Mix.raise("run this task in an application of the umbrella")
     {options, _, _} = OptionParser.parse(flags, strict: [module: :string, child: :string])
     [name | node] = String.split(service, "@")
@@ -75,9 +88,9 @@ defmodule Mix.Tasks.Gonode.Gen do
       case {node, options[:child]} do
         {[], dir} when dir != nil ->
           OptionParser.parse!(flags, strict: [module: :string, child: :string])
-          Generator.from_child!(module, name: String.to_atom(name), dir: dir)
+          Generator.from_child!(module, [name: String.to_atom(name), dir: dir], args)
 
-        {[_ | _], nil} ->
+        {[_ | _], nil} when args == [] ->
           Generator.from_node!([service, "--module", inspect(module) | flags])
 
         _ ->

@@ -17,6 +17,7 @@ defmodule Mix.Tasks.Gonode.New do
   use Mix.Task
 
   alias Gonode.Build
+  alias Gonode.Go
   alias Mix.Gonode.Generator
   alias Mix.Gonode.Modules
   alias Mix.Gonode.Workspace
@@ -33,7 +34,6 @@ defmodule Mix.Tasks.Gonode.New do
     if File.exists?(file), do: Mix.raise("#{file} already exists")
 
     Modules.write!(file, create_program!(dir, name, module))
-    ignore_executables()
 
     Mix.shell().info("""
 
@@ -71,19 +71,12 @@ defmodule Mix.Tasks.Gonode.New do
       "Building #{dir}. The first time, Go downloads and compiles its dependencies."
     )
 
-    Build.go!(dir, ["mod", "tidy"], [{"GOWORK", "off"}])
+    Go.run!(dir, ["mod", "tidy"], [{"GOWORK", "off"}])
     Generator.from_child!(module, name: String.to_atom(name), dir: dir)
   rescue
     error ->
       File.rm_rf!(dir)
       reraise error, __STACKTRACE__
-  end
-
-  defp ignore_executables do
-    with {:ok, text} <- File.read(".gitignore"), false <- text =~ "priv/native" do
-      entry = "\n# Executables that are built from Go.\n/priv/native/\n"
-      File.write!(".gitignore", entry, [:append])
-    end
   end
 
   # The directives are for editors and the go command. Mix builds in a workspace instead.

@@ -1,0 +1,36 @@
+defmodule Gonode.Go do
+  @moduledoc "Runs the go command."
+
+  @type env :: [{String.t(), String.t()}]
+
+  @doc "Runs the go command in `dir`, and returns its output. Raises if it fails."
+  @spec run!(Path.t(), [String.t()], env()) :: String.t()
+  def run!(dir, args, env) do
+    case System.cmd("go", args, cd: dir, env: env, stderr_to_stdout: true) do
+      {output, 0} -> output
+      {output, _} -> raise "go #{hd(args)} failed in #{dir}:\n#{output}"
+    end
+  end
+
+  @doc "Returns the values of Go's settings, which may also come from `go env -w`."
+  @spec settings!(Path.t(), [String.t()]) :: [String.t()]
+  def settings!(dir, names) do
+    # The last lines are the values. The go command may first report that it downloads a toolchain.
+    run!(dir, ["env" | names], [{"GOWORK", "off"}])
+    |> String.replace_suffix("\n", "")
+    |> String.split("\n")
+    |> Enum.take(-length(names))
+  end
+
+  @doc """
+  Returns the user's `GOFLAGS` with a default that lets Go build without a working git.
+
+  If a flag appears twice, Go uses the later one.
+  """
+  @spec flags(String.t()) :: {String.t(), String.t()}
+  def flags(own), do: {"GOFLAGS", "-buildvcs=false " <> own}
+
+  @doc "Returns the environment for a build in `dir` without a workspace of ours."
+  @spec env!(Path.t()) :: env()
+  def env!(dir), do: Enum.map(settings!(dir, ["GOFLAGS"]), &flags/1)
+end
