@@ -108,9 +108,7 @@ type Config struct {
 	Topologies []strategy.Source
 
 	// Prune determines what happens to a connected node once no topology lists it. The zero value,
-	// engine.PruneNever, keeps the connection. Regardless of Prune, a connection is kept if the peer or the
-	// application opened it, if the application uses it, or if the peer was only ever reported by other
-	// cluster members.
+	// engine.PruneNever, keeps the connection. docs/strategies.md lists the connections that are never pruned.
 	Prune engine.Prune
 
 	// MinMembers is the number of other visible nodes that must be connected for the cluster to count as
@@ -156,8 +154,8 @@ type Config struct {
 	// By default, the node asks a peer to batch its writes once the peer makes 100 calls to services or exported functions,
 	// or uploads 100 items, within a second. It uses net_kernel:setopts/2 to set the socket option delay_send on the peer's
 	// end of that one connection, provided that the peer runs OTP 25 or later. This nearly doubles the throughput for
-	// concurrent callers. In exchange, a message that the peer sends immediately before it calls erlang:disconnect_node/1
-	// is occasionally lost. Connections with TLS are left alone, because Erlang already batches their writes.
+	// concurrent callers. In exchange, a message can be lost; see "Batched writes" in docs/reference.md. Connections with
+	// TLS are left alone, because Erlang already batches their writes.
 	NoDelaySend bool
 
 	// MaxFrame is the maximum size of an incoming message in bytes. Larger messages are dropped; if the
