@@ -42,6 +42,17 @@ defmodule Gonode.ChildTest do
     assert Program.node_name(client.program) == :"nonode_gonode_stock_#{System.pid()}@localhost"
   end
 
+  test "a custom epmd module needs only port_please/3" do
+    script = """
+    defmodule Epmd, do: def(port_please(_name, _host, _timeout), do: {:port, 4711, 5})
+    Process.register(self(), :parent)
+    IO.write(Map.new(Gonode.Parent.environment(:program@host, 1, []))[~c"GONODE_PARENT_PORT"])
+    """
+
+    args = ["--erl", "-epmd_module Elixir.Epmd", "-pa", Mix.Project.compile_path(), "-e", script]
+    assert System.cmd("elixir", args) == {"4711", 0}
+  end
+
   test "a node is not named while Mnesia is running", %{client: client} do
     Node.stop()
     Process.register(self(), :mnesia_sup)
