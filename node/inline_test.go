@@ -21,31 +21,34 @@ import (
 
 // These tests use synctest's fake clock, so that a busy machine doesn't make a function count as slow.
 
-// inlinePair returns two nodes whose connection is idle and ready to run functions inline. isInline reports whether the
-// calling function is running in n's receive loop, in which case n doesn't receive a message from peer.
-func inlinePair(t *testing.T, change ...func(*node.Config)) (n *node.Node, peer *nodetest.Peer, isInline func() bool) {
-	n, peer = nodetest.Pair(t, change...)
-	synctest.Wait()
-	peer.RPC("erlang", "node") // the first call moves the receive loop from dist.Conn.Serve to another goroutine
-	synctest.Wait()
-	return n, peer, func() bool {
-		before := n.Stats().Undelivered
-		peer.Send("nobody", 1)
-		time.Sleep(time.Microsecond) // too short for another goroutine to take over the loop
-		return n.Stats().Undelivered == before
-	}
+// withInlinePair runs test with two nodes whose connection is idle and ready to run functions inline. isInline reports
+// whether the calling function is running in n's receive loop, in which case n doesn't receive a message from peer.
+func withInlinePair(t *testing.T, test func(t *testing.T, n *node.Node, peer *nodetest.Peer, isInline func() bool), change ...func(*node.Config)) {
+	synctest.Test(t, func(t *testing.T) {
+		n, peer := nodetest.Pair(t, change...)
+		synctest.Wait()
+		peer.RPC("erlang", "node") // the first call moves the receive loop from dist.Conn.Serve to another goroutine
+		synctest.Wait()
+		test(t, n, peer, func() bool {
+			before := n.Stats().Undelivered
+			peer.Send("nobody", 1)
+			time.Sleep(time.Microsecond) // too short for another goroutine to take over the loop
+			return n.Stats().Undelivered == before
+		})
+	})
 }
 
 func TestOnlyEligibleCallsRunInline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	var onCall func()
+	withMiddleware := func(c *node.Config) {
+		c.Middleware = []node.Middleware{func(ctx context.Context, _ *node.CallInfo, next func(context.Context) error) error {
+			onCall()
+			return next(ctx)
+		}}
+	}
+	withInlinePair(t, func(t *testing.T, n *node.Node, peer *nodetest.Peer, isInline func() bool) {
 		middleware := make(chan bool, 100)
-		var isInline func() bool
-		n, peer, isInline := inlinePair(t, func(c *node.Config) {
-			c.Middleware = []node.Middleware{func(ctx context.Context, _ *node.CallInfo, next func(context.Context) error) error {
-				middleware <- isInline()
-				return next(ctx)
-			}}
-		})
+		onCall = func() { middleware <- isInline() }
 		handle := func(context.Context, []byte) (bool, error) { return isInline(), nil }
 		cast := make(chan bool)
 		methods := node.Methods{
@@ -85,7 +88,7 @@ func TestOnlyEligibleCallsRunInline(t *testing.T) {
 		var inline bool
 		require.NoError(t, n.Call(t.Context(), gen.Atom("inline"), "", etf.OK(&inline)))
 		require.False(t, inline, "a call from the same node")
-	})
+	}, withMiddleware)
 }
 
 func TestStreamingFunctionCannotBeInline(t *testing.T) {
@@ -102,8 +105,7 @@ func TestStreamingFunctionCannotBeInline(t *testing.T) {
 }
 
 func TestInlineFunctionMayBlockPanicOrCallBack(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n, peer, isInline := inlinePair(t)
+	withInlinePair(t, func(t *testing.T, n *node.Node, peer *nodetest.Peer, isInline func() bool) {
 		require.NoError(t, peer.Node.Export("calc", "double", func(i int) int { return 2 * i }))
 		blocked, canceled := make(chan struct{}), make(chan struct{})
 		inline := func(f func(context.Context) (int, error)) node.Method {
@@ -156,8 +158,7 @@ func TestInlineFunctionMayBlockPanicOrCallBack(t *testing.T) {
 
 // After an inline call, the receive loop must not pick up a task that was waiting for the same worker.
 func TestQueuedTaskDoesNotRunInline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n, peer, isInline := inlinePair(t)
+	withInlinePair(t, func(t *testing.T, n *node.Node, peer *nodetest.Peer, isInline func() bool) {
 		second := make(chan bool)
 		require.NoError(t, node.ServeMethods(n, "serial", node.Methods{
 			"first": func(ctx context.Context) (bool, error) {
