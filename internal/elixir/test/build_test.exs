@@ -82,6 +82,11 @@ defmodule Gonode.BuildTest do
     refute_received {:mix_shell, _, _}
   end
 
+  test "a module that an earlier version has compiled is compiled again" do
+    client = Service.client(Shop.Stock, name: :stock, dir: "native/stock")
+    assert Build.recompile?(%{client: client, output: @prebuilt, sources: [], checksum: ""})
+  end
+
   test "in development, only the files that Go reads cause a build" do
     for file <- ~w(pages/a all/a a.txt), do: write("native/stock/#{file}", "")
 

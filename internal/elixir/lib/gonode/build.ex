@@ -54,12 +54,15 @@ defmodule Gonode.Build do
 
   If not, it restarts a running program whose executable another Mix command has rebuilt.
   """
-  @spec recompile?(t()) :: boolean()
-  def recompile?(%{client: client} = build) do
+  @spec recompile?(t() | map()) :: boolean()
+  def recompile?(%{client: client, state: _} = build) do
     stale? = stale?(build)
     if not stale? and Child.refresh(client), do: Child.check(client)
     stale?
   end
+
+  # After an update of gonode, Mix asks the module that the earlier version has compiled.
+  def recompile?(_earlier_build), do: true
 
   @doc "Returns the program's source files within the Mix project."
   @spec project_files(t()) :: [Path.t()]
@@ -156,11 +159,10 @@ defmodule Gonode.Build do
     app = Mix.Project.app_path()
 
     if Program.built_path(program) != prebuilt do
-      for path <- [prebuilt, Path.join(app, prebuilt)],
-          File.rm(path) == :ok,
-          do: File.rmdir(Path.dirname(path))
+      File.rm(prebuilt)
 
-      File.rmdir(Path.join(app, "priv"))
+      if File.rm(Path.join(app, prebuilt)) == :ok,
+        do: Enum.each(["priv/native", "priv"], &File.rmdir(Path.join(app, &1)))
     end
   end
 
