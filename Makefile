@@ -8,6 +8,8 @@ FOLDERS = $(or $(shell git -c safe.directory='*' ls-files '*.go' | cut -d/ -f1 |
 ALL = $(FOLDERS:%=./%/...)
 # Compiling client-go for another system takes minutes. `make lint` does that for Windows, and `make release` for all systems.
 WITHOUT_KUBERNETES = $$($(GO) list -f '{{.ImportPath}} {{.Deps}}' ./... | grep -v k8s.io/client-go | cut -d' ' -f1)
+# Code for other systems is only checked and never run. Without optimizations, it compiles in about half the time.
+UNOPTIMIZED := -gcflags='all=-N -l -dwarf=false' -ldflags=-w
 OTP := integration/otp.sh
 
 # Only `make build` needs the commit. For other targets, git would fail if another user owns the repository. With go.work,
@@ -63,8 +65,8 @@ lint: ## Run gofmt, vet and staticcheck, check go.mod and the rules in internal/
 	@bad=$$($(GO) list -m -f '{{if not (or .Main .Replace .Sum)}}{{.}}{{end}}' all) || exit; \
 	[ -z "$$bad" ] || { echo "run go mod download, and commit go.work.sum, which lacks these modules:"; echo "$$bad"; exit 1; }
 	$(GO) test -count=1 ./internal/testkit/house
-	CGO_ENABLED=0 GOOS=darwin GOARCH=arm64 $(GO) build $(WITHOUT_KUBERNETES)
-	CGO_ENABLED=0 GOOS=windows GOARCH=amd64 $(GO) vet $(ALL)
+	CGO_ENABLED=0 GOOS=darwin GOARCH=arm64 $(GO) build $(UNOPTIMIZED) $(WITHOUT_KUBERNETES)
+	CGO_ENABLED=0 GOOS=windows GOARCH=amd64 $(GO) vet $(UNOPTIMIZED) $(ALL)
 
 generate: ## Rewrite the generated Elixir modules, after a change to internal/elixir or to the generator
 	@$(OTP) 27 elixir
