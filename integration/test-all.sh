@@ -42,24 +42,29 @@ require_postgres() {
 require_erlang() {
   require gcc gcc libc6-dev && require ip iproute2 && require systemd-analyze systemd && require openssl openssl &&
     require chromium chromium && require javac default-jdk-headless && require_postgres &&
-    require /usr/sbin/pgbouncer pgbouncer && integration/otp.sh
+    require /usr/sbin/pgbouncer pgbouncer && integration/otp.sh && integration/otp.sh dialyzer
 }
 
-# with_race ARG...: runs go test with the race detector. vet is left to `make lint`.
-with_race() { $GOTEST -race -vet=off -parallel 8 -timeout 30m "$@"; }
+# with_race ARG...: runs go test with the race detector. vet is left to `make lint`. By default, the detector delays the exit
+# of each test program by a second.
+with_race() { GORACE="atexit_sleep_ms=0 ${GORACE:-}" $GOTEST -race -vet=off -parallel 8 -timeout 30m "$@"; }
 
 # with_nodes ARG...: the same for tests with real nodes. They have timeouts, so only one package runs at a time. Go's
 # test cache is disabled, because it doesn't track the programs that they start.
 with_nodes() { with_race -count=1 -p 1 "$@"; }
 
 race() {
-  require gcc gcc libc6-dev &&
+  require gcc gcc libc6-dev || return
+  # Download what the part erlang needs while Go compiles. If that fails, the part tries again and reports the error.
+  if [[ " ${parts[*]} " == *" race erlang "* ]]; then require_erlang > /dev/null 2>&1 & fi
   GONODE_TEST= with_race ./... &&
   GONODE_TEST=long $GOTEST -vet=off -parallel 8 ./strategy/form
 }
 
 erlang() {
-  require_erlang && integration/otp.sh dialyzer || return
+  require_erlang || return
+  # Compile the later packages while the tests of the first ones wait. The tests report any errors.
+  nice $GO list -race -export -test -deps ./integration/... > /dev/null 2>&1 &
   local status=0 needs="long docs elixir dialyzer hosts memory postgres faketime foreign systemd openssl chromium ipv6 loopbacks script"
   local by_release=(./integration/{protocol,cluster,inspect,serve})
   GONODE_TEST="$needs otp23 otp25 otp27 otp29" with_nodes "${by_release[@]}" || status=1
@@ -69,7 +74,7 @@ erlang() {
 }
 
 matrix() {
-  require_erlang && integration/otp.sh dialyzer elixir23 elixir25 elixir29 || return
+  require_erlang && integration/otp.sh elixir23 elixir25 elixir29 || return
   local status=0
   $GOTEST -vet=off -run 'TestRandomStreamEventsKeepInvariants|TestServerKeepsDeliveryGuarantees' ./node/internal/serve ./events || status=1
   with_nodes ./integration/cluster -minutes 3 -form-watch 5s || status=1
@@ -111,6 +116,7 @@ all=(user wine arm64 release matrix docker race fuzz kubernetes)
 for part; do
   [[ " erlang ${all[*]} " == *" $part "* ]] || { echo "test-all.sh: unknown part $part (want one of: erlang ${all[*]})" >&2; exit 2; }
 done
+parts=("$@")
 . integration/seed.sh
 
 summary= failed=0
@@ -118,6 +124,7 @@ for part; do
   echo "== $part"
   SECONDS=0
   if "$part"; then result=passed; else result=FAILED failed=1; fi
+  wait # for anything that the part has started in the background
   summary+=$(printf '%-12s %-8s %3d min %02d s' "$part" "$result" $((SECONDS / 60)) $((SECONDS % 60)))$'\n'
 done
 echo "== summary"
