@@ -34,8 +34,8 @@ var (
 	exitBudget  = budget{minimum: time.Second, margin: 4 * time.Second} // for hooks and HTTP requests
 )
 
-// shutdown is the only code path that stops a program's node. The runner fills in the fields as startup proceeds, and
-// the run method skips the parts that were never started.
+// shutdown stops a program. Its node may have been shut down already, by Program.Follow or by the program's own code. The
+// runner fills in the fields as startup proceeds, and the run method skips the parts that were never started.
 type shutdown struct {
 	drainEnd   func() time.Time // returns the drain deadline; the first call starts the clock
 	stopBudget budget

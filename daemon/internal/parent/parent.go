@@ -108,7 +108,7 @@ func (p *Parent) Join(ctx context.Context, n *node.Node) (err error) {
 	if _, err := p.box.Monitor(ctx, p.process); err != nil {
 		return fmt.Errorf("monitor the parent: %w", err)
 	}
-	go p.receive(ctx, n) // exits when ctx is done
+	go p.receive(context.WithoutCancel(ctx), n) // exits when the node stops
 	return p.box.Send(ctx, p.process, etf.Tuple{gen.Atom("started"), os.Getpid(), p.box.PID()})
 }
 
@@ -128,23 +128,24 @@ func (p *Parent) connect(ctx context.Context, n *node.Node) error {
 	return cmp.Or(ctx.Err(), gen.ErrNoConnection)
 }
 
-// receive handles the parent's calls, and stops the program when the parent requests it or is gone.
+// receive handles the parent's calls, and stops the program when the parent requests it or is gone. It keeps
+// answering after that, because the drain waits for the calls that the mailbox has accepted.
 func (p *Parent) receive(ctx context.Context, n *node.Node) {
 	for {
 		m, err := p.box.Receive(ctx)
-		switch body := m.Body.(type) {
-		case node.Down:
-			err = body.Reason
-		case *node.Request:
-			_ = body.Reply(describe(ctx, n, body.Body)) // ignore the error: the caller may have exited
-		}
-		switch {
-		case err != nil:
+		if err != nil {
 			p.stop(fmt.Errorf("the parent is gone: %w", err))
 			return
-		case m.Body == gen.Atom("stop"):
-			p.stop(errors.New("the parent has requested it"))
-			return
+		}
+		switch body := m.Body.(type) {
+		case node.Down:
+			p.stop(fmt.Errorf("the parent is gone: %w", body.Reason))
+		case *node.Request:
+			_ = body.Reply(describe(ctx, n, body.Body)) // ignore the error: the caller may have exited
+		case gen.Atom:
+			if body == "stop" {
+				p.stop(errors.New("the parent has requested it"))
+			}
 		}
 	}
 }
