@@ -4,6 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	"gonode/internal/util/pace"
@@ -17,8 +21,10 @@ import (
 // immediately so that the callers can try another node. Calls to processes fail with noproc, and erpc and rpc calls
 // fail as if the node were down.
 //
-// Drain returns nil when all earlier calls have been answered and all streams have closed. It returns a context error
-// if ctx is done first, or one second after Config.DrainTime has elapsed.
+// Drain returns nil when all earlier calls have been answered, the services have handled their earlier messages, and all
+// streams have closed. It returns a context error if ctx is done first, or one second after Config.DrainTime has elapsed.
+// Later event subscriptions, casts from other nodes and local calls are still handled, but Drain doesn't wait for them.
+// It does wait for local casts, because an earlier call may have passed on its work that way.
 //
 // Streams are interrupted after Config.StreamDrainTime or Config.DrainTime, but no later than one second before the
 // deadline of ctx: their contexts are canceled, and their consumers receive an error. If neither field is set,
@@ -39,7 +45,7 @@ func (n *Node) Drain(ctx context.Context) error {
 		defer cancel()
 		ctx = limited
 	}
-	return n.processes.Drainer.Drain(ctx, n.idle)
+	return n.processes.Drainer.Drain(ctx, func() bool { return !n.services.Busy() })
 }
 
 // interruptTime is how long the readers of interrupted streams have to fetch the error.
@@ -98,20 +104,17 @@ func (n *Node) OnDrain(f func()) {
 	n.onDrain.hooks = append(n.onDrain.hooks, f)
 }
 
-// idle reports whether all services are idle and no connection is in the middle of receiving a request.
-func (n *Node) idle() bool {
-	if n.services.Busy() {
-		return false
+// unfinished lists the work that Drain is waiting for, as in "markdown: 3, report: 1". It returns "" if there is none.
+func (n *Node) unfinished() string {
+	counts := n.processes.Drainer.Unfinished()
+	for name, count := range n.services.Unfinished() {
+		counts[name] = max(counts[name], count) // most calls to services are in both maps
 	}
-	if !n.processes.Drainer.MayReceive() {
-		return true
+	var list []string
+	for _, name := range slices.Sorted(maps.Keys(counts)) {
+		list = append(list, fmt.Sprintf("%s: %d", name, counts[name]))
 	}
-	for _, c := range n.peers.Conns() {
-		if c.Receiving() {
-			return false
-		}
-	}
-	return true
+	return strings.Join(list, ", ")
 }
 
 // drainWithin drains the node for Shutdown, using at most three quarters of the time until ctx's deadline.
@@ -126,8 +129,9 @@ func (n *Node) drainWithin(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, left)
 	defer cancel()
 	if err := n.Drain(ctx); err != nil {
-		n.log.Warn("calls interrupted", "error", err, "calls", n.Stats().Unfinished(),
-			"at", safe.Running(serve.WorkerFunc(), (*Node).runExported))
+		if calls := n.unfinished(); calls != "" {
+			n.log.Warn("calls interrupted", "error", err, "calls", calls, "at", safe.Running(serve.WorkerFunc(), (*Node).runExported))
+		}
 	}
 }
 

@@ -105,6 +105,8 @@ func (s *Scope) handle(message node.Message) {
 		if message.From == s.box.PID() {
 			s.discover(string(m))
 		}
+	case *node.Request: // a drain would wait for an unanswered call
+		go m.Reply(etf.Tuple{gen.Atom("error"), gen.Atom("badarg")}) // exits when the reply is queued; the scope must not block
 	case node.Down:
 		if pid, ok := m.Process.(gen.PID); ok {
 			s.down(pid, m.Ref)

@@ -185,6 +185,9 @@ func (t *Tracked) keep() {
 			t.box.Close()
 			return
 		}
+		if r, ok := m.Body.(*node.Request); ok { // a drain would wait for an unanswered call
+			_ = r.Reply(etf.Tuple{gen.Atom("error"), gen.Atom("badarg")})
+		}
 		if _, lost := m.Body.(node.Exit); !lost {
 			continue
 		}

@@ -186,6 +186,9 @@ func (t *tools) sendApplications(box *node.Mailbox, viewer gen.PID) {
 			if _, ended := m.Body.(node.Exit); ended {
 				return
 			}
+			if r, ok := m.Body.(*node.Request); ok { // a drain would wait for an unanswered call
+				_ = r.Reply(etf.Tuple{gen.Atom("error"), gen.Atom("badarg")})
+			}
 			cast, _ := m.Body.(etf.Tuple)
 			if len(cast) != 5 {
 				continue

@@ -1,7 +1,9 @@
 package process
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -17,9 +19,9 @@ type Drainer struct {
 	linger linger
 
 	draining    atomic.Bool  // new callers are refused
-	drained     atomic.Bool  // all accepted calls have ended; later ones are dropped
-	lastMonitor atomic.Int64 // when a peer last monitored a process, as the time since epoch
-	calls       atomic.Int64 // the calls in progress, including rpc and erpc calls
+	drained     atomic.Bool  // all accepted calls have ended; later ones to hidden processes are dropped
+	lastMonitor atomic.Int64 // when a peer last monitored a process before the drain, as the time since epoch
+	calls       atomic.Int64 // the accepted calls that are in progress, including rpc and erpc calls
 }
 
 const (
@@ -36,7 +38,8 @@ const (
 )
 
 // Drain hides the local processes from new callers on other nodes, as if the processes had exited. It returns when all
-// accepted calls have ended and idle returns true, or when ctx is done.
+// accepted calls have ended and idle returns true, or when ctx is done. A call is accepted if its monitor arrived before
+// the drain began. The processes that stay visible keep answering, but Drain doesn't wait for their new calls.
 func (d *Drainer) Drain(ctx context.Context, idle func() bool) error {
 	d.draining.Store(true)
 	defer d.recordCallers()
@@ -57,7 +60,33 @@ func (d *Drainer) Drain(ctx context.Context, idle func() bool) error {
 func (d *Drainer) Draining() bool { return d.draining.Load() }
 
 func (d *Drainer) busy() bool {
-	return d.calls.Load() > 0 || d.sinceMonitor() < monitorDelay
+	return d.calls.Load() > 0 || d.sinceMonitor() < monitorDelay ||
+		d.MayReceive() && slices.ContainsFunc(d.table.Relations.allInbound(), d.expectsRequest)
+}
+
+// expectsRequest reports whether Drain waits for a request to follow mon. It does so briefly after the monitor, and then
+// for as long as the caller's connection is in the middle of a message.
+func (d *Drainer) expectsRequest(mon *inboundMonitor) bool {
+	return d.mayStillCall(mon) && (time.Since(mon.created) < monitorDelay || mon.conn.Receiving()) && d.isHidden(mon.conn, mon.target)
+}
+
+// Unfinished counts the calls that Drain is waiting for, by the name of the called process or function.
+func (d *Drainer) Unfinished() map[string]int {
+	calls := make(map[string]int)
+	for _, mon := range d.table.Relations.allInbound() {
+		if mon.awaited.Load() || d.expectsRequest(mon) {
+			calls[d.table.label(mon.target)]++
+		}
+	}
+	for _, j := range d.table.Jobs.All() {
+		if j.calls > 0 {
+			calls[cmp.Or(j.Function(), Other)]++
+		}
+	}
+	if n := int(d.calls.Load()); n > 0 && len(calls) == 0 { // the monitors and jobs are gone, but a send queue is full
+		calls["unsent replies"] = n
+	}
+	return calls
 }
 
 // MayReceive reports whether a monitor was accepted so recently that the caller's request may still be on its way.
@@ -77,15 +106,13 @@ func (d *Drainer) isHidden(c *peers.Conn, pid gen.PID) bool {
 	return !exempt
 }
 
-// beginMonitor reports whether the peer may monitor a process. If so, Drain waits for the call that may follow.
+// beginMonitor reports whether the peer may monitor a process. If the drain hasn't begun, it will wait for the call that
+// may follow.
 func (d *Drainer) beginMonitor(c *peers.Conn, pid gen.PID, now time.Time) bool {
-	if d.isHidden(c, pid) {
-		return false
-	}
-	if !c.IsSelf() {
+	if !c.IsSelf() && !d.Draining() {
 		d.lastMonitor.Store(int64(now.Sub(d.epoch)))
 	}
-	return !d.isHidden(c, pid) // check again, in case Drain began just now and missed this monitor
+	return !d.isHidden(c, pid) // check last, in case Drain began just now and missed this monitor
 }
 
 // mayStillCall reports whether the node is draining and the request that follows a monitor may still be in flight.
@@ -93,11 +120,15 @@ func (d *Drainer) mayStillCall(mon *inboundMonitor) bool {
 	return d.Draining() && !mon.called.Load() && !mon.conn.IsSelf() && time.Since(mon.created) < callDelay
 }
 
-// beginCall makes Drain wait for a call from another node, unless the call is to a kernel process. It returns false if
-// the drain has finished or the call has already ended.
+// beginCall makes Drain wait for a call from another node, unless the call is to a kernel process, or to another process
+// that the drain has left visible. It returns false if the call is too late for the drain, or has already ended.
 func (d *Drainer) beginCall(in *Inbound) bool {
 	callerWaits := in.monitor != nil // without a monitor, we can't tell whether the caller is waiting
 	if !callerWaits || in.IsLocal() || in.To == d.table.self {
+		return true
+	}
+	if d.Draining() && !d.isHidden(in.Conn, in.To) {
+		in.monitor.called.Store(true)
 		return true
 	}
 	d.calls.Add(1)
@@ -108,6 +139,7 @@ func (d *Drainer) beginCall(in *Inbound) bool {
 		return false
 	}
 	in.counted = true
+	in.monitor.awaited.Store(true)
 	in.monitor.called.Store(true)
 	return true
 }
@@ -115,6 +147,7 @@ func (d *Drainer) beginCall(in *Inbound) bool {
 // endCall undoes beginCall, once the reply has been sent or the caller has stopped waiting.
 func (d *Drainer) endCall(in *Inbound) {
 	if in.counted {
+		in.monitor.awaited.Store(false)
 		d.calls.Add(-1)
 	}
 }

@@ -88,6 +88,7 @@ type inboundMonitor struct {
 	created time.Time               // see Drainer.mayStillCall
 	call    atomic.Pointer[Inbound] // the pending call that uses this monitor; may be nil
 	called  atomic.Bool             // the call has reached the process, so it may have had an effect
+	awaited atomic.Bool             // Drain waits for the call; see Drainer.Unfinished
 
 	onLateReply atomic.Pointer[func()] // see Inbound.OnLateReply; may be nil
 }

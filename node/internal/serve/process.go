@@ -60,6 +60,7 @@ func (s *serviceProcess) accept(t *task) bool {
 	s.received++
 	delete(s.latest, t.from())
 	t.alone = s.schedule.running == 0
+	t.late = s.registry.cfg.Processes.Drainer.Draining() && !t.continuesEarlierWork()
 	if !s.schedule.add(t) {
 		return false
 	}
@@ -68,6 +69,16 @@ func (s *serviceProcess) accept(t *task) bool {
 	}
 	s.startWorkers()
 	return true
+}
+
+// continuesEarlierWork reports whether a drain must wait for a task although it has only just arrived. A call from another
+// node gets this far only if its monitor was accepted before the drain. A local message may come from an earlier call. A
+// local call may too, but then the drain is already waiting for its caller.
+func (t *task) continuesEarlierWork() bool {
+	if t.call != nil {
+		return !t.call.IsLocal()
+	}
+	return t.conn() == nil || t.conn().IsSelf()
 }
 
 // startWorkers starts all runnable tasks and rejects those that the schedule has refused. The caller holds mu.
@@ -275,11 +286,23 @@ func (s *serviceProcess) openStreams() []*stream {
 	return slices.Collect(maps.Keys(s.streams))
 }
 
-// busy reports whether the service has any running or queued tasks, or any open streams.
-func (s *serviceProcess) busy() bool {
+// busy reports whether the service has work that a drain has to wait for.
+func (s *serviceProcess) busy() bool { return s.unfinished() > 0 }
+
+// unfinished returns the number of running or queued tasks and open streams, not counting late ones.
+func (s *serviceProcess) unfinished() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !s.schedule.idle() || len(s.streams) > 0
+	n := s.schedule.awaited
+	for st := range s.streams {
+		if st.task.ended && !st.task.late { // a stream that still occupies a worker has already been counted
+			n++
+		}
+	}
+	if !s.schedule.idle() { // a blocked reply no longer counts as a task
+		n = max(n, 1)
+	}
+	return n
 }
 
 // load returns the number of running calls (including open streams), queued calls and queued messages.

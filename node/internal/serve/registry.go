@@ -111,7 +111,7 @@ func (r *Registry) InterruptStreams(why error) {
 	}
 }
 
-// Busy reports whether any service has running or queued work.
+// Busy reports whether any service has work that a drain has to wait for.
 func (r *Registry) Busy() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -121,6 +121,19 @@ func (r *Registry) Busy() bool {
 		}
 	}
 	return false
+}
+
+// Unfinished counts the calls, messages and streams that a drain has to wait for, by service. It omits idle services.
+func (r *Registry) Unfinished() map[string]int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	counts := make(map[string]int)
+	for s := range r.all {
+		if n := s.unfinished(); n > 0 {
+			counts[string(s.name)] += n
+		}
+	}
+	return counts
 }
 
 // find returns a service by name, or nil.

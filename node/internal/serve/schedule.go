@@ -24,6 +24,7 @@ type schedule struct {
 	pool              // the workers shared by all functions without dedicated workers
 	functions []*pool // the pools of functions with dedicated workers
 	maxMemory int     // maximum queued bytes
+	awaited   int     // number of running or queued tasks that are not late
 
 	inboxBusy bool            // a task from the inbox is running
 	inbox     backlog         // tasks that must start in arrival order
@@ -56,6 +57,7 @@ type task struct {
 	pool    *pool // nil if the task uses the service's shared workers
 	inline  bool  // see startInline
 	alone   bool  // no shared worker was busy when the task arrived
+	late    bool  // the task arrived during a drain, which doesn't wait for it
 
 	ctx    context.Context // nil for a message; canceled when the caller is gone or the service stops
 	cancel context.CancelFunc
@@ -150,6 +152,9 @@ func (s *schedule) add(t *task) bool {
 	if t.call == nil {
 		s.pending[t.from()]++
 	}
+	if !t.late {
+		s.awaited++
+	}
 	return true
 }
 
@@ -233,7 +238,7 @@ func (s *schedule) take(b *backlog) *task {
 		t.missedTurn = true
 		if !s.setAside(lane, t) {
 			s.refused = append(s.refused, t)
-			s.messageDone(t)
+			s.done(t)
 		}
 	}
 	return nil
@@ -270,11 +275,14 @@ func (s *schedule) end(t *task) {
 	if t.call == nil || s.workers == 1 {
 		s.inboxBusy = false
 	}
-	s.messageDone(t)
+	s.done(t)
 }
 
-// messageDone records that a message no longer blocks later calls from its sender.
-func (s *schedule) messageDone(t *task) {
+// done records that a task has left the schedule. A message then no longer blocks later calls from its sender.
+func (s *schedule) done(t *task) {
+	if !t.late {
+		s.awaited--
+	}
 	if t.call != nil {
 		return
 	}
@@ -352,6 +360,7 @@ func (s *schedule) remove(t *task) {
 	}
 	if t.backlog != nil {
 		t.backlog.remove(t)
+		s.done(t)
 	}
 }
 
@@ -368,7 +377,7 @@ func (s *schedule) clear() []*task {
 	}
 	for _, b := range backlogs {
 		for t := b.take(); t != nil; t = b.take() {
-			s.messageDone(t)
+			s.done(t)
 			all = append(all, t)
 		}
 	}
@@ -407,15 +416,8 @@ func (s *schedule) size() int {
 	return size
 }
 
-// idle reports whether there are no running or queued tasks.
-func (s *schedule) idle() bool {
-	for p := range s.pools() {
-		if p.running > 0 || p.ready.first != nil {
-			return false
-		}
-	}
-	return !s.inboxBusy && len(s.lanes) == 0 && s.inbox.first == nil
-}
+// idle reports whether there are no blocked replies, and no running or queued tasks other than late ones.
+func (s *schedule) idle() bool { return s.awaited == 0 && len(s.lanes) == 0 }
 
 // backlog is a FIFO queue of tasks. The zero value is empty.
 type backlog struct {
