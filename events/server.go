@@ -98,7 +98,7 @@ func (s *server) Init(...any) error {
 }
 
 // ProcessRun implements gen.ProcessBehavior. It stops the relays when the server exits. Doing that in Terminate would be
-// too late, because a node that is shutting down doesn't wait for Terminate.
+// too late on a plain Ergo node, which closes its connections without waiting for Terminate.
 func (s *server) ProcessRun() error {
 	err := s.Actor.ProcessRun()
 	if err != nil {

@@ -72,7 +72,7 @@ type Node struct {
 		sync.Mutex
 		hooks []func()
 	}
-	shutdown sync.Once
+	stopping atomic.Bool // Shutdown has been called
 	done     chan struct{}
 }
 
@@ -273,13 +273,18 @@ func (n *Node) Require(name string) { n.ergo.Require(gen.Atom(name)) }
 // DrainTime is zero and ctx has no deadline, the limit is ten seconds. If ctx is done before the shutdown is complete,
 // Shutdown closes the connections immediately, kills the remaining processes and returns the context's error.
 //
+// Before it closes the connections, Shutdown waits for the Terminate methods of actors. They get three quarters of the
+// remaining time, or ten seconds if ctx has no deadline. If that isn't enough, or ctx is canceled meanwhile, Shutdown logs
+// a warning and continues normally.
+//
 // Subsequent calls wait for the first call to finish and return nil. Shutdown must not be called from one of
 // the node's own processes.
 func (n *Node) Shutdown(ctx context.Context) error {
-	var err error
-	n.shutdown.Do(func() { err = n.stop(ctx) })
+	if !n.stopping.Swap(true) {
+		return n.stop(ctx)
+	}
 	<-n.done
-	return err
+	return nil
 }
 
 // stop implements Shutdown. It returns ctx's error if ctx was done before all processes and connections had ended.
@@ -296,6 +301,13 @@ func (n *Node) stop(ctx context.Context) error {
 	}
 	if n.peers != nil {
 		n.processes.Jobs.Stop(ctx)
+		if n.ergo.StopActors(ctx); ctx.Err() == nil {
+			if n.ergo.AwaitTerminate(ctx); ctx.Err() != nil { // a slow Terminate must not make the shutdown fail
+				var cancel context.CancelFunc
+				ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), killGrace)
+				defer cancel()
+			}
+		}
 		n.ergo.Shutdown(ctx, n.peers.Abort)
 		n.processes.Drainer.Linger(ctx)
 		n.await(ctx, "connections", func() { n.peers.Close(ctx) })

@@ -157,12 +157,13 @@ func (c *connection) SendExit(from, to gen.PID, reason error) error {
 
 // SendResponse replies to a call from the peer.
 func (c *connection) SendResponse(_, _ gen.PID, options gen.MessageOptions, response any) error {
-	return reply(c.conn, options.Ref, response)
+	return c.runtime.reply(c.conn, options.Ref, response)
 }
 
 // reply replies to the call with this reference, unless its caller has stopped waiting.
-func reply(conn *peers.Conn, ref gen.Ref, response any) error {
+func (r *Runtime) reply(conn *peers.Conn, ref gen.Ref, response any) error {
 	if in, ok := conn.Theirs.Get(ref).(*process.Inbound); ok {
+		r.pooled.forget(callID{in.From, ref})
 		return in.Reply(response)
 	}
 	return gen.ErrResponseIgnored

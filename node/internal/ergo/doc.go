@@ -17,10 +17,13 @@
 // port, which is open only during that dial. The handshake identifies the peer by the port, closes the socket, and
 // returns the connection from package peers.
 //
-// Four changes to Ergo would make the workarounds in this package unnecessary:
+// These changes to Ergo would make the workarounds in this package unnecessary:
 //
 //   - an option to wrap processes, instead of wrapping their behaviors (wrap.go);
 //   - an option to supply a transport, instead of the loopback dial (dial.go);
 //   - an option to disable its signal handler, instead of ending the goroutine that starts it (Start);
-//   - a lock in its cron, which races with its own timer (cron.go).
+//   - a lock in its cron, which races with its own timer (cron.go);
+//   - waiting for Terminate when the node stops (stop.go);
+//   - freeing the name of a process before reporting its exit (names.go);
+//   - failing the calls of a pool's worker when it crashes (pool.go).
 package ergo

@@ -162,6 +162,15 @@ type exitWatcher struct {
 	runtime *Runtime
 }
 
+// ProcessRun implements gen.ProcessBehavior. If it returns nil while messages are waiting, Ergo calls it again.
+func (w *exitWatcher) ProcessRun() error {
+	err := w.Actor.ProcessRun()
+	if errors.Is(err, gen.TerminateReasonShutdown) && w.runtime.keepAlive.Load() {
+		return nil
+	}
+	return err
+}
+
 func (w *exitWatcher) HandleMessage(_ gen.PID, message any) error {
 	switch down := message.(type) {
 	case gen.MessageDownPID:

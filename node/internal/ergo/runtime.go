@@ -37,8 +37,14 @@ type Runtime struct {
 	traces      traces
 
 	nodeEvent func() (gen.Event, error) // calls publishNodes once
-	behaviors sync.Map                  // the reflect.Type of each actor's behavior, by pid
+	behaviors sync.Map                  // the *behavior of each actor by pid, from its Init until its Terminate has returned
 	member    startingMember
+	pooled    pooledCalls
+	naming    sync.Mutex // see spawnNamed
+
+	keepAlive atomic.Bool   // the exitWatcher ignores the shutdown; see StopActors
+	noActors  atomic.Bool   // the actors have exited, and no new ones may start
+	stopped   chan struct{} // closed when Ergo has stopped; set by StopActors
 
 	spawned  atomic.Uint64 // the number of calls to spawn
 	spawning sync.RWMutex  // read-locked to start a process, so that none is started after Seal
@@ -137,7 +143,7 @@ func start(name gen.Atom, log *slog.Logger, last any) (*Runtime, error) {
 		required: make(map[gen.Atom]struct{}),
 	}
 	reg := &router{connect: r.connect}
-	logger := &ergoLogger{log: log, last: last}
+	logger := &ergoLogger{log: log, last: last, noActors: &r.noActors}
 	logger.starting.Store(true)
 	opts := gen.NodeOptions{
 		// Effectively disable this timeout, because Ergo calls os.Exit when it expires. Shutdown enforces its own.
@@ -179,6 +185,7 @@ type ergoLogger struct {
 	log      *slog.Logger
 	last     any // see start
 	starting atomic.Bool
+	noActors *atomic.Bool // see Runtime
 }
 
 // Log implements gen.LoggerBehavior. Ergo calls it from any goroutine.
@@ -190,6 +197,8 @@ func (l *ergoLogger) Log(m gen.MessageLog) {
 	switch {
 	case m.Level >= gen.LogLevelError:
 		level = slog.LevelError
+	case m.Level == gen.LogLevelWarning && !isProcess(m.Source) && l.noActors.Load():
+		// Ergo is warning that the exitWatcher hasn't stopped, which is intended; see StopActors.
 	case m.Level == gen.LogLevelWarning:
 		level = slog.LevelWarn
 	case m.Level == gen.LogLevelInfo && isProcess(m.Source):

@@ -6,6 +6,7 @@ import (
 
 	"ergo.services/ergo/gen"
 
+	"gonode/internal/util/pace"
 	"gonode/internal/util/safe"
 	"gonode/node/internal/process"
 )
@@ -27,7 +28,8 @@ func (r *Runtime) stopHost(limit time.Duration) {
 		defer time.AfterFunc(limit, cancel).Stop()
 		_ = r.host.Shutdown(ctx) // it only fails if ctx is canceled
 	}()
-	if !safe.Inside((*behavior).ProcessInit, (*behavior).ProcessRun, (*process.Function).Call) {
+	if !safe.Inside((*behavior).ProcessInit, (*behavior).ProcessRun, (*behavior).ProcessTerminate, application.Terminate,
+		(*process.Function).Call) {
 		r.Wait()
 	}
 }
@@ -60,19 +62,80 @@ func (r *Runtime) SetCTRLC(enable bool) {
 	}
 }
 
-// killGrace is how long Shutdown waits for killed processes to exit.
-const killGrace = time.Second
+const (
+	// killGrace is how long Shutdown waits for killed processes to exit.
+	killGrace = time.Second
 
-// Shutdown stops all processes. If ctx is done first, it calls unblock, which must release processes that are blocked
-// in a send, and then kills the remaining processes. Go code that never returns can't be stopped, and is left running.
-func (r *Runtime) Shutdown(ctx context.Context, unblock func()) {
-	stopped := make(chan struct{})
+	// terminateTime is how long AwaitTerminate waits if its context has no deadline.
+	terminateTime = 10 * time.Second
+
+	// actorInterval is how often a stopping node checks on its actors.
+	actorInterval = 2 * time.Millisecond
+)
+
+// StopActors tells all processes to exit, and waits until the actors have exited or ctx is done. Call AwaitTerminate and
+// Shutdown next.
+//
+// Ergo counts a process as finished before it calls Terminate, and stops routing messages once its last process has
+// finished. The exitWatcher therefore stays alive until Shutdown, so that Terminate can still send.
+func (r *Runtime) StopActors(ctx context.Context) {
+	r.keepAlive.Store(true)
+	r.stopped = make(chan struct{})
 	go func() { // exits after the last process
-		defer close(stopped)
+		defer close(r.stopped)
 		r.Node.Stop()
 	}()
+	isRunning := func(b *behavior) bool { return b.started.Load() && r.exists(b.pid) }
+	r.awaitActors(ctx, func(b *behavior) bool { return !b.late && isRunning(b) })
+	r.noActors.Store(true)
+	for _, b := range r.behaviors.Range {
+		if b := b.(*behavior); b.late { // Ergo may have missed it; an exit from the parent can't be trapped
+			_ = r.RouteSendExit(b.parent, b.pid, gen.TerminateReasonShutdown)
+		}
+	}
+	r.awaitActors(ctx, isRunning)
+}
+
+// AwaitTerminate waits until the Terminate methods of the actors that have exited return, and logs a warning if they
+// take too long. It uses at most three quarters of the time until the deadline of ctx.
+func (r *Runtime) AwaitTerminate(ctx context.Context) {
+	limit := terminateTime
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = time.Until(deadline) * 3 / 4
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	if b := r.awaitActors(ctx, func(b *behavior) bool { return !r.exists(b.pid) }); b != nil {
+		r.log.Warn("shutdown timed out waiting for Terminate", "actor", r.behaviorName(b.pid, ""),
+			"at", safe.Running((*behavior).ProcessTerminate, application.Terminate))
+	}
+}
+
+// awaitActors waits until no actor is pending, and returns nil. If ctx is done first, it returns a pending actor.
+func (r *Runtime) awaitActors(ctx context.Context, pending func(*behavior) bool) *behavior {
+	for {
+		var found *behavior
+		for _, b := range r.behaviors.Range {
+			if b := b.(*behavior); pending(b) {
+				found = b
+				break
+			}
+		}
+		if found == nil || !pace.Sleep(ctx, actorInterval) {
+			return found
+		}
+	}
+}
+
+// Shutdown waits for the remaining processes, and stops Ergo. If ctx is done first, it calls unblock, which must release
+// processes that are blocked in a send, and then kills the processes. Go code that never returns can't be stopped, and
+// is left running.
+func (r *Runtime) Shutdown(ctx context.Context, unblock func()) {
+	r.keepAlive.Store(false)
+	// Unlike SendExit, this signal doesn't overtake the exits that the exitWatcher has yet to report.
+	_ = actors{r}.Exit(process.Exit{From: r.PID(), To: r.exitWatcher.PID(), Reason: gen.TerminateReasonShutdown})
 	select {
-	case <-stopped:
+	case <-r.stopped:
 		return
 	case <-ctx.Done():
 	}
@@ -83,7 +146,7 @@ func (r *Runtime) Shutdown(ctx context.Context, unblock func()) {
 		}
 	}
 	select {
-	case <-stopped:
+	case <-r.stopped:
 	case <-time.After(killGrace):
 		r.log.Error("shutdown timed out waiting for actors", "at", safe.Running((*behavior).ProcessRun, (*hosted).ProcessRun))
 	}

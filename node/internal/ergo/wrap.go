@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ergo.services/ergo/gen"
@@ -18,8 +19,10 @@ import (
 // behavior wraps the behavior of an actor, to give it an actorProcess.
 type behavior struct {
 	gen.ProcessBehavior
-	runtime *Runtime
-	pid     gen.PID
+	runtime     *Runtime
+	pid, parent gen.PID     // zero if the actor was refused
+	late        bool        // the actor was spawned during the shutdown
+	started     atomic.Bool // Init has succeeded
 
 	// If adopted is not nil, the actor handles no messages until the channel is closed. Ergo runs a process before
 	// linking it to its parent or adding it to its application, so an early exit would go unnoticed.
@@ -42,9 +45,14 @@ func (r *Runtime) wrap(factory gen.ProcessFactory, adopted <-chan struct{}) gen.
 }
 
 func (b *behavior) ProcessInit(p gen.Process, args ...any) error {
-	b.pid = p.PID()
-	b.runtime.behaviors.Store(b.pid, reflect.TypeOf(b.ProcessBehavior))
-	return b.ProcessBehavior.ProcessInit(&actorProcess{Process: p, runtime: b.runtime, behavior: b.ProcessBehavior}, args...)
+	if b.runtime.noActors.Load() { // nothing would stop this actor
+		return gen.ErrNodeTerminated
+	}
+	b.pid, b.parent, b.late = p.PID(), p.Parent(), b.runtime.keepAlive.Load()
+	b.runtime.behaviors.Store(b.pid, b)
+	err := b.ProcessBehavior.ProcessInit(&actorProcess{Process: p, runtime: b.runtime, behavior: b.ProcessBehavior}, args...)
+	b.started.Store(err == nil)
+	return err
 }
 
 func (b *behavior) ProcessRun() error {
@@ -56,7 +64,11 @@ func (b *behavior) ProcessRun() error {
 }
 
 func (b *behavior) ProcessTerminate(reason error) {
+	if b.pid == (gen.PID{}) {
+		return
+	}
 	defer b.runtime.behaviors.Delete(b.pid)
+	b.runtime.pooled.workerEnded(b.pid, reason)
 	b.ProcessBehavior.ProcessTerminate(reason)
 }
 
@@ -67,7 +79,9 @@ func (r *Runtime) Spawn(factory gen.ProcessFactory, options gen.ProcessOptions, 
 
 // SpawnRegister implements gen.Node.
 func (r *Runtime) SpawnRegister(name gen.Atom, factory gen.ProcessFactory, options gen.ProcessOptions, args ...any) (gen.PID, error) {
-	return r.Node.SpawnRegister(name, r.wrap(factory, nil), options, args...)
+	return r.spawnNamed(name, r.wrap(factory, nil), func(f gen.ProcessFactory) (gen.PID, error) {
+		return r.Node.SpawnRegister(name, f, options, args...)
+	})
 }
 
 // actorProcess is the gen.Process of an actor.
@@ -90,7 +104,9 @@ func (p *actorProcess) Spawn(factory gen.ProcessFactory, options gen.ProcessOpti
 func (p *actorProcess) SpawnRegister(name gen.Atom, factory gen.ProcessFactory, options gen.ProcessOptions, args ...any) (gen.PID, error) {
 	adopted := make(chan struct{})
 	defer close(adopted)
-	return p.Process.SpawnRegister(name, p.runtime.wrap(factory, adopted), options, args...)
+	return p.runtime.spawnNamed(name, p.runtime.wrap(factory, adopted), func(f gen.ProcessFactory) (gen.PID, error) {
+		return p.Process.SpawnRegister(name, f, options, args...)
+	})
 }
 
 // isActive reports whether the actor is running a callback, which is when Ergo allows it to reply.
@@ -144,16 +160,16 @@ func (p *actorProcess) SendImportant(to, message any) error {
 
 func (p *actorProcess) SendResponse(to gen.PID, ref gen.Ref, response any) error {
 	if to.Node == p.runtime.name && process.IsTableRef(ref) && p.isActive() {
-		return reply(p.runtime.peers.Self(), ref, response)
+		return p.runtime.reply(p.runtime.peers.Self(), ref, response)
 	}
-	return p.Process.SendResponse(to, ref, response)
+	return p.answered(to, ref, p.Process.SendResponse(to, ref, response))
 }
 
 func (p *actorProcess) SendResponseError(to gen.PID, ref gen.Ref, err error) error {
 	if process.IsTableRef(ref) { // gen_server has no separate error replies
 		return p.SendResponse(to, ref, err)
 	}
-	return p.Process.SendResponseError(to, ref, err)
+	return p.answered(to, ref, p.Process.SendResponseError(to, ref, err))
 }
 
 // Only local actors can acknowledge an important response. For other callers, SendResponse is the closest equivalent: it
@@ -163,14 +179,14 @@ func (p *actorProcess) SendResponseImportant(to gen.PID, ref gen.Ref, response a
 	if process.IsTableRef(ref) || to.Node != p.runtime.name {
 		return p.SendResponse(to, ref, response)
 	}
-	return p.Process.SendResponseImportant(to, ref, response)
+	return p.answered(to, ref, p.Process.SendResponseImportant(to, ref, response))
 }
 
 func (p *actorProcess) SendResponseErrorImportant(to gen.PID, ref gen.Ref, err error) error {
 	if process.IsTableRef(ref) || to.Node != p.runtime.name {
 		return p.SendResponse(to, ref, err)
 	}
-	return p.Process.SendResponseErrorImportant(to, ref, err)
+	return p.answered(to, ref, p.Process.SendResponseErrorImportant(to, ref, err))
 }
 
 // unlessNode calls a link or monitor method, unless target is the node's own pid. Actors see that pid as the sender of a
@@ -220,6 +236,9 @@ func (a application) Start(mode gen.ApplicationMode) {
 	a.runtime.member.release()
 	a.ApplicationBehavior.Start(mode)
 }
+
+// Terminate only exists so that stopHost can find it on the stack.
+func (a application) Terminate(reason error) { a.ApplicationBehavior.Terminate(reason) }
 
 // startingMember holds the behavior.adopted channel of the application member that is being started. The channel is closed
 // once Ergo has finished adding that member, which we know when Ergo creates the next member, calls the application's Start
@@ -307,8 +326,8 @@ func (a cronAction) Do(job gen.Atom, _ gen.Node, at time.Time) error {
 // behaviorName returns the type name of an actor's own behavior. If the process has no wrapper, it returns the name
 // that Ergo has recorded.
 func (r *Runtime) behaviorName(pid gen.PID, recorded string) string {
-	if t, ok := r.behaviors.Load(pid); ok {
-		return strings.TrimPrefix(t.(reflect.Type).String(), "*")
+	if b, ok := r.behaviors.Load(pid); ok {
+		return strings.TrimPrefix(reflect.TypeOf(b.(*behavior).ProcessBehavior).String(), "*")
 	}
 	return recorded
 }

@@ -34,13 +34,12 @@ func (ps *Peers) Connect(ctx context.Context, name gen.Atom, claim bool) (*Conn,
 	var a *attempt
 	ps.update(name, func(p *Peer) {
 		switch {
-		case ps.stopping:
 		case p.up():
 			a = &attempt{done: p.conn.ready, conn: p.conn}
 			if claim {
 				p.conn.claimed.Store(true)
 			}
-		default:
+		case !ps.stopping:
 			a = ps.attempt(p)
 			a.claimed = a.claimed || claim
 		}

@@ -1,0 +1,189 @@
+package node
+
+import (
+	"errors"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"ergo.services/ergo/act"
+	"ergo.services/ergo/gen"
+	"github.com/stretchr/testify/require"
+
+	"gonode/internal/testkit/freeport"
+)
+
+// hookedActor is an actor whose Init and Terminate methods call functions, unless those are nil.
+type hookedActor struct {
+	act.Actor
+	init      func() error
+	terminate func()
+}
+
+func (a *hookedActor) Init(...any) error {
+	if a.init == nil {
+		return nil
+	}
+	return a.init()
+}
+
+func (a *hookedActor) Terminate(error) {
+	if a.terminate != nil {
+		a.terminate()
+	}
+}
+
+func hooked(init func() error, terminate func()) gen.ProcessFactory {
+	return func() gen.ProcessBehavior { return &hookedActor{init: init, terminate: terminate} }
+}
+
+func TestShutdownStopsActorsThatAreSpawnedMeanwhile(t *testing.T) {
+	n := start(t, "a@127.0.0.1", freeport.Get())
+	busy := make(chan struct{})
+	var spawned, ended atomic.Int64
+	try := func() error {
+		_, err := n.Runtime().Spawn(hooked(nil, func() { ended.Add(1) }), gen.ProcessOptions{})
+		if err == nil {
+			spawned.Add(1)
+		}
+		return err
+	}
+	box := mailbox(t, n, "")
+	run(t, n, func(*taskActor) error {
+		close(busy)
+		_, _ = box.Receive(testContext(t)) // returns when the shutdown closes the mailbox
+		return try()
+	})
+	refused := make(chan error, 1)
+	spawn(t, n, hooked(nil, func() {
+		err := try()
+		for ; err == nil; err = try() {
+			time.Sleep(time.Millisecond)
+		}
+		refused <- err
+	}))
+	receive(t, busy)
+	require.NoError(t, shutdown(n))
+	require.ErrorIs(t, receive(t, refused), gen.ErrNodeTerminated)
+	require.Positive(t, spawned.Load())
+	require.Equal(t, spawned.Load(), ended.Load())
+}
+
+func TestShutdownDoesNotWaitForInit(t *testing.T) {
+	n := start(t, "a@127.0.0.1", freeport.Get())
+	begun := make(chan struct{})
+	hang := func() error { close(begun); <-n.Done(); return gen.TerminateReasonNormal }
+	go n.Runtime().Spawn(hooked(hang, nil), gen.ProcessOptions{}) // exits after the shutdown
+	receive(t, begun)
+	require.NoError(t, shutdown(n))
+}
+
+type testPool struct {
+	act.Pool
+	worker gen.ProcessFactory
+}
+
+func (p *testPool) Init(...any) (act.PoolOptions, error) {
+	return act.PoolOptions{PoolSize: 1, WorkerFactory: p.worker}, nil
+}
+
+func TestCallFailsIfPoolWorkerEndsAbnormally(t *testing.T) {
+	a, b := twoNodes(t)
+	callers := map[string]func(pool gen.PID) error{
+		"another node": func(pool gen.PID) error { return b.Call(testContext(t), pool, 1, nil) },
+		"Node.Call":    func(pool gen.PID) error { return a.Call(testContext(t), pool, 1, nil) },
+		"an actor": func(pool gen.PID) error {
+			result := make(chan error, 1)
+			run(t, a, func(p *taskActor) error {
+				_, err := p.CallWithTimeout(pool, 1, int(patience.Seconds()))
+				result <- err
+				return nil
+			})
+			return receive(t, result)
+		},
+	}
+	handOn := func(reason error) func(*responder, gen.PID, gen.Ref) (any, error) {
+		return func(w *responder, from gen.PID, ref gen.Ref) (any, error) {
+			run(t, a, func(p *taskActor) error {
+				for _, known := a.ergo.ProcessState(w.PID()); known == nil; _, known = a.ergo.ProcessState(w.PID()) {
+					time.Sleep(time.Millisecond)
+				}
+				time.Sleep(time.Millisecond) // a wrong failure would usually come first
+				return p.SendResponse(from, ref, 1)
+			})
+			return nil, reason
+		}
+	}
+	for name, test := range map[string]struct {
+		handle func(*responder, gen.PID, gen.Ref) (any, error)
+		want   string
+	}{
+		"panic":    {func(*responder, gen.PID, gen.Ref) (any, error) { panic("a bug") }, "panic"},
+		"error":    {func(*responder, gen.PID, gen.Ref) (any, error) { return nil, errors.New("no disk") }, "no disk"},
+		"killed":   {func(w *responder, _ gen.PID, _ gen.Ref) (any, error) { return 1, w.Node().Kill(w.PID()) }, "kill"},
+		"normal":   {handOn(gen.TerminateReasonNormal), ""},
+		"shutdown": {handOn(gen.TerminateReasonShutdown), ""},
+	} {
+		for caller, call := range callers {
+			pool := spawn(t, a, func() gen.ProcessBehavior { return &testPool{worker: respondWith(test.handle)} })
+			for range 2 { // the second call goes to a new worker
+				if err := call(pool); test.want == "" {
+					require.NoError(t, err, "%s, called by %s", name, caller)
+				} else {
+					require.ErrorContains(t, err, test.want, "%s, called by %s", name, caller)
+				}
+			}
+		}
+	}
+}
+
+func TestSpawnRegisterWaitsUntilDeadProcessLosesItsName(t *testing.T) {
+	n := start(t, "a@127.0.0.1", freeport.Get())
+	for name, spawnRegister := range map[gen.Atom]func(gen.Atom) error{
+		"node": func(name gen.Atom) error {
+			_, err := n.Runtime().SpawnRegister(name, hooked(nil, nil), gen.ProcessOptions{})
+			return err
+		},
+		"actor": func(name gen.Atom) error {
+			result := make(chan error, 1)
+			run(t, n, func(p *taskActor) error {
+				_, err := p.SpawnRegister(name, hooked(nil, nil), gen.ProcessOptions{})
+				result <- err
+				return nil
+			})
+			return receive(t, result)
+		},
+	} {
+		killed := make(chan error)
+		run(t, n, func(p *taskActor) error {
+			killed <- errors.Join(p.RegisterName(name), n.Runtime().Kill(p.PID()))
+			time.Sleep(20 * time.Millisecond) // Ergo frees the name when this callback returns
+			return nil
+		})
+		require.NoError(t, receive(t, killed))
+		require.NoError(t, spawnRegister(name))
+	}
+}
+
+func TestSpawnRegisterDoesNotRepeatInit(t *testing.T) {
+	n := start(t, "a@127.0.0.1", freeport.Get())
+	for _, result := range []error{gen.ErrTaken, nil} {
+		var inits, taken atomic.Int64
+		var wg sync.WaitGroup
+		for range 8 {
+			wg.Go(func() {
+				_, err := n.Runtime().SpawnRegister("one", hooked(func() error { inits.Add(1); return result }, nil), gen.ProcessOptions{})
+				if errors.Is(err, gen.ErrTaken) {
+					taken.Add(1)
+				}
+			})
+		}
+		wg.Wait()
+		if result == nil {
+			require.Equal(t, []int64{1, 7}, []int64{inits.Load(), taken.Load()})
+		} else {
+			require.LessOrEqual(t, inits.Load(), taken.Load())
+		}
+	}
+}

@@ -1,0 +1,258 @@
+package node_test
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"log/slog"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"ergo.services/ergo/act"
+	"ergo.services/ergo/gen"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"gonode/etf"
+	"gonode/node"
+	"gonode/node/internal/ergo"
+	"gonode/node/nodetest"
+)
+
+// warningsTo makes a node write its warnings and errors to log.
+func warningsTo(log *strings.Builder) func(*node.Config) {
+	return func(c *node.Config) {
+		c.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	}
+}
+
+// job is a piece of work that a client has asked for.
+type job struct {
+	kind     string
+	duration time.Duration
+	sent     time.Time
+	returned time.Time // when the client got its result
+	err      error     // the client's result
+
+	started  atomic.Bool
+	finished atomic.Pointer[time.Time] // nil if the job hasn't run, or was canceled
+}
+
+// jobs records the jobs of a test. Requests identify a job by its index.
+type jobs struct {
+	mu  sync.Mutex
+	all []*job
+}
+
+func (js *jobs) add(j *job) int {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	js.all = append(js.all, j)
+	return len(js.all) - 1
+}
+
+func (js *jobs) run(ctx context.Context, id int) {
+	js.mu.Lock()
+	j := js.all[id]
+	js.mu.Unlock()
+	j.started.Store(true)
+	select {
+	case <-time.After(j.duration):
+		j.finished.Store(new(time.Now()))
+	case <-ctx.Done():
+	}
+}
+
+// serve runs jobs for calls, casts, streams and RPCs, and returns the clients that request them or use n in other ways.
+func (js *jobs) serve(t *testing.T, n *node.Node, elixir *nodetest.Peer, workers int) map[string]func(*node.Mailbox, int) error {
+	var service gen.PID
+	require.NoError(t, n.Export("jobs", "run", js.run))
+	require.NoError(t, node.ServeMethods(n, "jobs", node.Methods{
+		"run(id)": js.run,
+		"stream(id)": func(ctx context.Context, id int) iter.Seq[int] {
+			return func(yield func(int) bool) { yield(1); js.run(ctx, id); yield(2) }
+		},
+	}, node.Workers(workers), node.OnStart(func(pid gen.PID) { service = pid })))
+	ctx := t.Context()
+	run := func(id int) etf.Tuple { return etf.Tuple{gen.Atom("run"), id} }
+	eventServer := gen.ProcessID{Name: "cluster_events", Node: gen.Atom(n.Name())}
+	return map[string]func(*node.Mailbox, int) error{
+		"call":  func(p *node.Mailbox, id int) error { return p.Call(ctx, service, run(id), nil) },
+		"cast":  func(p *node.Mailbox, id int) error { return p.Cast(ctx, service, run(id)) },
+		"local": func(_ *node.Mailbox, id int) error { return n.Call(ctx, service, run(id), nil) },
+		"rpc":   func(_ *node.Mailbox, id int) error { return elixir.Node.RPC(ctx, n.Name(), "jobs", "run", nil, id) },
+		"stream": func(_ *node.Mailbox, id int) error {
+			if r := elixir.Stream("jobs", etf.Tuple{gen.Atom("stream"), id}).String(); r != "returned: [1, 2]" {
+				return fmt.Errorf("the stream %s", r)
+			}
+			return nil
+		},
+		"subscribe": func(p *node.Mailbox, _ int) error { return p.Call(ctx, eventServer, gen.Atom("subscribe"), nil) },
+		"ping":      func(*node.Mailbox, int) error { _, err := elixir.Node.Ping(ctx, n.Name()); return err },
+		"link":      func(p *node.Mailbox, _ int) error { return p.Link(ctx, service) },
+		"monitor": func(p *node.Mailbox, id int) error {
+			_, err := p.Monitor(ctx, []any{service, eventServer, gen.ProcessID{Name: "rex", Node: eventServer.Node}}[id%3])
+			return err
+		},
+	}
+}
+
+func TestShutdownFinishesAcceptedWorkAndWaitsForNothingElse(t *testing.T) {
+	for seed := range uint64(25) {
+		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { shutDownUnderLoad(t, rand.New(rand.NewPCG(seed, 0))) })
+		})
+	}
+}
+
+func shutDownUnderLoad(t *testing.T, random *rand.Rand) {
+	upTo := func(r *rand.Rand, ms int) time.Duration { return time.Duration(r.IntN(ms+1)) * time.Millisecond }
+	var log strings.Builder
+	n, elixir := nodetest.Pair(t, warningsTo(&log), func(c *node.Config) { c.DrainTime = time.Minute })
+	delay := upTo(random, 10)
+	elixir.Delay(delay)
+	var js jobs
+	workers := 2 + 6*random.IntN(2)
+	clients := js.serve(t, n, elixir, workers)
+	var running sync.WaitGroup
+	for _, kind := range []string{"call", "cast", "local", "rpc", "stream", "subscribe", "ping", "link", "monitor"} {
+		for range random.IntN(3) {
+			r := rand.New(rand.NewPCG(random.Uint64(), 0))
+			running.Go(func() { // exits when n has stopped
+				for n.Runtime().IsAlive() {
+					p, err := elixir.Node.Mailbox("")
+					assert.NoError(t, err)
+					j := &job{kind: kind, duration: upTo(r, 60), sent: time.Now()}
+					if kind != "cast" && workers > 2 && r.IntN(4) == 0 {
+						j.duration *= 30 // outlasts the fixed waits of a shutdown
+					}
+					j.err = clients[kind](p, js.add(j))
+					j.returned = time.Now()
+					time.Sleep(time.Millisecond + upTo(r, 50))
+					p.Close()
+				}
+			})
+		}
+	}
+
+	time.Sleep(upTo(random, []int{0, 20, 800}[random.IntN(3)]))
+	began := time.Now()
+	require.NoError(t, n.Drain(t.Context()))
+	pause := upTo(random, 700*random.IntN(2)) // a program calls Options.Stop here
+	time.Sleep(pause)
+	leaving := time.Now()
+	require.NoError(t, n.Shutdown(t.Context()))
+	stopped := time.Now()
+	running.Wait()
+
+	lastWork := began
+	for _, j := range js.all {
+		what := fmt.Sprintf("%s, sent %v after the drain began", j.kind, j.sent.Sub(began))
+		finished, early := j.finished.Load(), j.sent.Add(delay).Before(began)
+		switch j.kind {
+		case "call", "rpc", "stream":
+			require.Equal(t, j.started.Load(), j.err == nil, "%s: it must succeed or not run: %v", what, j.err)
+			fallthrough
+		case "cast", "local":
+			require.True(t, !early || finished != nil, "%s: it was lost", what)
+		case "subscribe", "ping":
+			require.True(t, j.err == nil || !j.sent.Add(delay).Before(leaving), "%s: %v", what, j.err)
+		}
+		if finished != nil && !j.sent.After(began) && finished.After(lastWork) {
+			lastWork = *finished
+		}
+	}
+	require.Less(t, stopped.Sub(lastWork)-pause, time.Second)
+	require.NotContains(t, log.String(), "interrupted")
+}
+
+func TestDrainWaitsForWorkThatACallHasPassedOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, elixir := nodetest.Pair(t)
+		var audited atomic.Bool
+		require.NoError(t, node.ServeMethods(n, "shop", node.Methods{
+			"audit": func() { time.Sleep(time.Second); audited.Store(true) },
+			"order": func(ctx context.Context) error {
+				time.Sleep(time.Second)
+				return n.Send(ctx, gen.Atom("shop"), etf.Tuple{gen.Atom("$gen_cast"), gen.Atom("audit")})
+			},
+		}))
+		order := elixir.Async("shop", `:order`)
+		synctest.Wait()
+		require.NoError(t, n.Drain(t.Context()))
+		require.True(t, audited.Load())
+		order.Await().Returns(`:ok`)
+	})
+}
+
+func TestInterruptedDrainNamesWhatItWaitedFor(t *testing.T) {
+	for want, begin := range map[string]func(*nodetest.Peer){
+		`calls="slow: 2"`:     func(p *nodetest.Peer) { p.Async("slow", `:wait`); p.Async("slow", `:wait`) },
+		`calls="slow: 1"`:     func(p *nodetest.Peer) { p.Cast("slow", `:wait`) },
+		`calls="box: 1"`:      func(p *nodetest.Peer) { p.Async("box", `:wait`) },
+		`calls="m:wait/0: 1"`: func(p *nodetest.Peer) { go p.RPC("m", "wait") }, // exits when the node stops
+		`calls="quick: 1"`:    func(p *nodetest.Peer) { p.Monitor("quick") },    // its request may be on its way
+		"":                    func(p *nodetest.Peer) { p.Call("quick", `:now`) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var log strings.Builder
+			n, elixir := nodetest.Pair(t, warningsTo(&log))
+			wait := func(ctx context.Context) { <-ctx.Done() }
+			require.NoError(t, node.ServeMethods(n, "slow", node.Methods{"wait": wait}))
+			require.NoError(t, node.ServeMethods(n, "quick", node.Methods{"now": func() {}}))
+			require.NoError(t, n.Export("m", "wait", wait))
+			_, err := n.Mailbox("box")
+			require.NoError(t, err)
+			begin(elixir)
+			synctest.Wait()
+			ctx, cancel := context.WithTimeout(t.Context(), 80*time.Millisecond)
+			defer cancel()
+			require.NoError(t, n.Shutdown(ctx))
+			require.Contains(t, log.String(), want)
+			require.Equal(t, want == "", log.Len() == 0, log.String())
+		})
+	}
+}
+
+// saver is an actor whose Terminate method calls save.
+type saver struct {
+	act.Actor
+	save func(*saver)
+}
+
+func (s *saver) Terminate(error) { s.save(s) }
+
+// startSaver avoids Ergo's Spawn, whose timers must not be used in testing/synctest bubbles.
+func startSaver(t *testing.T, n *node.Node, save func(*saver)) {
+	require.NoError(t, n.Runtime().(*ergo.Runtime).KeepServer("saver", func() gen.ProcessBehavior { return &saver{save: save} }))
+}
+
+func TestHangingTerminateOnlyCausesWarning(t *testing.T) {
+	for name, test := range map[string]struct{ deadline, cancel, want time.Duration }{
+		"deadline":    {deadline: 40 * time.Second, cancel: time.Hour, want: 30 * time.Second},
+		"no deadline": {cancel: time.Hour, want: 10 * time.Second},
+		"canceled":    {cancel: 3 * time.Second, want: 3 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var log strings.Builder
+			n, _ := nodetest.Pair(t, warningsTo(&log))
+			startSaver(t, n, func(*saver) { <-t.Context().Done() })
+			ctx, cancel := context.WithCancel(t.Context())
+			defer time.AfterFunc(test.cancel, cancel).Stop()
+			if test.deadline != 0 {
+				limited, cancel := context.WithTimeout(ctx, test.deadline)
+				defer cancel()
+				ctx = limited
+			}
+			began := time.Now()
+			require.NoError(t, n.Shutdown(ctx), name)
+			require.WithinDuration(t, began.Add(test.want), time.Now(), 100*time.Millisecond, name)
+			require.Regexp(t, `^\S+ level=WARN msg="shutdown timed out waiting for Terminate" actor=node_test.saver at=.*shutdown_test.go.*\n$`, log.String())
+		})
+	}
+}
