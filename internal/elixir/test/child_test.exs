@@ -79,8 +79,7 @@ defmodule Gonode.ChildTest do
     setup %{client: client, dir: dir} do
       Parent.start_node()
       path = Path.join(dir, "program")
-      File.write!(path, "#!/bin/sh\nread status; exit $status\n")
-      File.chmod!(path, 0o700)
+      write_program(path, "the first build")
       :logger.add_primary_filter(:test, {&forward_log/2, self()})
       on_exit(fn -> :logger.remove_primary_filter(:test) end)
       %{path: path, node: Program.node_name(client.program)}
@@ -92,7 +91,8 @@ defmodule Gonode.ChildTest do
       send(child, {:started, os_pid, self()})
       send(child, {:started, os_pid + 1, child})
       send(child, {:ready, child})
-      assert {:starting, _} = :sys.get_state(child).phase
+      assert %{phase: {:starting, _}, acceptor: acceptor} = :sys.get_state(child)
+      assert {:error, _closed} = :inet.port(acceptor)
       send(child, {:ready, self()})
       assert Task.await(starting, :infinity) == {:ok, child}
       assert Child.start_link(%{client | module: Shop.Prices}, path: context.path) == :ignore
@@ -155,7 +155,7 @@ defmodule Gonode.ChildTest do
     test "is replaced if its executable has changed", %{client: client} = context do
       {child, os_pid} = run(context)
       refute Child.refresh(client)
-      File.write!(context.path, "# the next build\n", [:append])
+      write_program(context.path, "the next build")
       describing = :gen_server.send_request(child, :await_program)
       refreshing = Task.async(Child, :refresh, [client])
       assert_receive :stop
@@ -179,6 +179,13 @@ defmodule Gonode.ChildTest do
       Node.disconnect(node)
       await_launch(child)
     end
+  end
+
+  # An executable can't start while it is open for writing.
+  defp write_program(path, build) do
+    File.write!(path <> ".new", "#!/bin/sh\nread status; exit $status # #{build}\n")
+    File.chmod!(path <> ".new", 0o700)
+    File.rename!(path <> ".new", path)
   end
 
   defp forward_log(%{meta: %{program: _}, level: level, msg: {:string, text}}, test) do

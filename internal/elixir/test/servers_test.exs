@@ -3,7 +3,7 @@ defmodule Gonode.ServersTest do
   use ExUnit.Case
   import Gonode.TestHelpers
 
-  alias Gonode.{Parent, Servers, Transport}
+  alias Gonode.{Deadline, Parent, Servers, Transport}
 
   @moduletag :capture_log
   @client %{module: Stock, app: :shop, service: :stock, node: :go@host}
@@ -152,6 +152,20 @@ defmodule Gonode.ServersTest do
     disconnect(context.second)
     assert call([first, second]) == :second
     assert leftovers() == []
+  end
+
+  test "waiting for room leaves time for other servers, and no processes", context do
+    [first, _second] = both(context)
+    fill(context.first)
+    before = Process.list()
+
+    eventually(fn ->
+      deadline = Deadline.new(100)
+      assert Servers.await_room([first], deadline) == nil
+      Deadline.remaining(deadline) > 0
+    end)
+
+    eventually(fn -> Process.list() -- before == [] end)
   end
 
   test "of the full connections, the first to have room gets the call", context do

@@ -22,6 +22,8 @@ defmodule Gonode.StreamsTest do
 
   # The task returns the result of `fun`, its exception or its exit reason.
   defp start(fun) do
+    test = self()
+
     Task.async(fn ->
       result =
         try do
@@ -31,6 +33,7 @@ defmodule Gonode.StreamsTest do
         end
 
       assert leftovers() == []
+      eventually(fn -> Process.info(self(), :monitored_by) == {:monitored_by, [test]} end)
       result
     end)
   end
@@ -131,6 +134,10 @@ defmodule Gonode.StreamsTest do
     answer(:list, {:ok, self()})
     answer({:next, :infinity}, :eof)
     assert result(task) == []
+
+    configure(Files, servers: [], timeout: 0)
+    assert Files.open_stream(fn -> :mocked end) == {:ok, :mocked}
+    assert is_function(Files.list()), "later streams are lazy again"
   end
 
   test "with_timeout/2 limits each wait of an open stream" do
@@ -183,9 +190,10 @@ defmodule Gonode.StreamsTest do
   end
 
   test "an upload ends when the function returns early, or when its source raises" do
-    task = upload(:import, fn -> Files.import(Stream.cycle([1])) end)
+    task = upload(:import, fn -> Files.import(Stream.interval(50)) end)
     answer(:more, {:ok, :enough})
     assert result(task) == {:ok, :enough}
+    refute_received {:item, 1}, "a slow caller asks before it has used up its room"
 
     task = upload(:import, fn -> Files.import(Stream.map([1], fn _ -> raise "no disk" end)) end)
     assert %RuntimeError{} = result(task)

@@ -13,7 +13,9 @@ ExUnit.start(assert_receive_timeout: 60_000, timeout: 600_000)
 
 defmodule Gonode.TestHelpers do
   @moduledoc "Servers, and other nodes to run them on."
-  import ExUnit.Callbacks
+  import ExUnit.{Assertions, Callbacks}
+
+  alias Gonode.Deadline
 
   @server_code server_code
 
@@ -52,7 +54,10 @@ defmodule Gonode.TestHelpers do
   def run_on(peer, module, fun, args), do: :peer.call(peer.pid, module, fun, args, :infinity)
 
   @doc "Calls `fun` until it returns a truthy value, and returns that."
-  def eventually(fun), do: fun.() || (Process.sleep(2) && eventually(fun))
+  def eventually(fun, deadline \\ Deadline.new(45_000)) do
+    assert Deadline.remaining(deadline) > 0
+    fun.() || (Process.sleep(2) && eventually(fun, deadline))
+  end
 
   def await_exit(pid) do
     ref = Process.monitor(pid)

@@ -72,6 +72,7 @@ defmodule Gonode.TransportTest do
   end
 
   test "a call makes no attempt that has too little time to finish" do
+    Gonode.Parent.start_node()
     configure(Stock, servers: announce([]), timeout: 200)
     assert {:noproc, "there are no servers: " <> _} = catch_exit(call())
     assert leftovers() == [:looking]
@@ -83,6 +84,17 @@ defmodule Gonode.TransportTest do
     for _ <- 1..2, do: assert_receive(:looking)
     serve(:started, name: :late)
     assert Task.await(task, :infinity) == :started
+  end
+
+  @tag :capture_log
+  test "a repeatable call may wait for a server again after a lost connection" do
+    # A busy machine may use up the second wait, too.
+    eventually(fn ->
+      {losing, next} = {serve({:exit, {:nodedown, :go@host}}), serve(:next)}
+      servers = fn -> if Process.alive?(losing), do: Process.sleep(50) && losing, else: next end
+      configure(Stock, servers: servers, timeout: :infinity, connect_timeout: 50)
+      catch_exit(exit(call(repeat: true))) == :next
+    end)
   end
 
   @tag :capture_log
