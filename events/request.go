@@ -38,7 +38,7 @@ type request struct {
 	options options
 }
 
-// options determine which events a subscriber receives, and in which format; see NewServer.
+// options determine which events a subscriber receives, and in which format; see docs/reference.md.
 type options struct {
 	replay   bool
 	visitors bool

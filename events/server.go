@@ -17,52 +17,13 @@ import (
 // NewServer returns a factory for the process through which Erlang, Elixir and Go processes subscribe to the
 // events of hub. By default, every node runs one; see node.Config.EventNames.
 //
-// The process handles the following calls. It also accepts the tuples that contain a Pid as casts or plain
-// messages:
+// docs/reference.md lists its requests and options, and docs/events.md describes the order of events and what happens
+// when a subscriber's node disconnects.
 //
-//	subscribe
-//	{subscribe, Pid}
-//	{subscribe, Pid, Options}
-//	unsubscribe
-//	{unsubscribe, Pid}
-//	members
-//	{members, Options}
-//
-// The reply is ok or, for members, a list of the nodes that are up. On failure it is {error, badarg} or
-// {error, system_limit}.
-//
-// Subscribers receive {nodeup, Node} and {nodedown, Node}. Options can be a list, a keyword list or a map,
-// and subscribing again replaces them:
-//
-//	replay             start with a nodeup for each node that is already up
-//	{node_type, Type}  report visible, hidden or all nodes; the default is all
-//	nodedown_reason    include the reason why a connection was closed
-//	connection_id      include the connection's ID
-//	info               include all details, as a map
-//	visitors           also report the nodes described in [Visitors]
-//
-// With node_type, nodedown_reason or connection_id, messages have a third element in the same format as for
-// net_kernel:monitor_nodes/2: a list if the options were a list, and a map if they were a map.
-//
-// For each node, nodeup and nodedown alternate. Without replay, the first event for a node can be nodedown. With replay,
-// a subscriber may get nodeup again for a node that it already knows. A subscriber that calls the server receives all
-// earlier events before the reply, so replayed events are in its mailbox when subscribe returns, and no event follows the
-// reply to unsubscribe. If more than [DefaultBuffer] events are queued for a subscriber, matching nodeup and nodedown
-// events are dropped in pairs.
-//
-// If the subscriber's node disconnects, the subscription is kept for 15 minutes. When the node reconnects,
-// the subscriber receives the events needed to bring its view up to date: nodedown and nodeup for a node that has
-// restarted or reconnected, and nothing for its own node or for one that has joined and left again. The subscription
-// doesn't reconnect the nodes by itself. Subscriptions on a visitor node end with its connection.
-//
-// To avoid losing or repeating events, the server starts one relay process on each Erlang node that has subscribers.
-// The relay is evaluated by erl_eval, so no module is loaded. It exits when the last of these subscriptions ends, when
-// this node has restarted, or after 20 minutes without a connection. If it is killed, it is replaced, and the events
-// that it had not acknowledged are sent again. On nodes that run Go, C or Java, and on an Erlang node until its relay has
-// started, an event that is in transit when the connection breaks can be lost.
-//
-// The server accepts 100,000 subscribers. To make room for another one, it removes a subscriber from the node that has
-// been disconnected for the longest time. If all of them are connected, the reply is {error, system_limit}.
+// The server starts one relay process on each Erlang node that has subscribers. The relay exits when the last of these
+// subscriptions ends, when this node has restarted, or after 20 minutes without a connection. Until it has started, an
+// event that is in transit when the connection breaks can be lost. Subscriptions on a visitor node end with its
+// connection; see [Visitors].
 func NewServer(hub *Hub) gen.ProcessFactory {
 	return func() gen.ProcessBehavior { return &server{hub: hub} }
 }
