@@ -19,7 +19,7 @@ defmodule Gonode.TransportTest do
   # Returns a function that returns `servers`, and tells the test.
   defp announce(servers) do
     test = self()
-    fn -> send(test, :looking) && servers end
+    fn -> tap(servers, fn _ -> send(test, :looking) end) end
   end
 
   test "servers take every form that GenServer.call takes" do

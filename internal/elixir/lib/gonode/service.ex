@@ -26,8 +26,9 @@ defmodule Gonode.Service do
 
     * `:servers` - where to call a service that is deployed separately: a server in any form that
       `GenServer.call/3` accepts, or a list of servers. They are tried in order, connected nodes
-      first, skipping those that are down or overloaded. It can also be a function without
-      arguments or a `{module, function, args}` tuple that returns the servers.
+      first, skipping those that are down or overloaded. A server whose connection is full is tried
+      last. The setting can also be a function without arguments or a `{module, function, args}`
+      tuple that returns the servers.
 
   ## A program in the project
 
