@@ -24,8 +24,11 @@ x-gonode: &gonode
     context: ..
     dockerfile: integration/compose/gonode.Dockerfile
     args: {BASE: "${GONODE_GO_IMAGE:-golang:1.26}"}
-  environment: *cookie
+  environment:
+    <<: *cookie
+    GONODE_LOG_LEVEL: warn # at level info, the log would repeat the printed events
   read_only: true
+  tmpfs: [/tmp] # for the socket of local commands
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
@@ -57,7 +60,7 @@ services:
     hostname: go1.gonode.test
     networks: {cluster: {aliases: [go1.gonode.test]}}
     ports: ["127.0.0.1:${GONODE_PAGE_PORT-9140}:9140"]
-    command: [run, --name, go@go1.gonode.test, --epmd, embedded, --strategy, gossip, --tick-time, 8s, -o, json, --http, ":9140"]
+    command: [run, --name, go@go1.gonode.test, --epmd, embedded, --strategy, gossip, --tick-time, 8s, -o, json, --http, "0.0.0.0:9140"]
 
   # A Go node that uses Erlang's epmd in another container. The two containers share their network, as in a pod.
   go2:

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -26,7 +27,11 @@ func listen(spec string, logger *slog.Logger) (net.Listener, error) {
 		return nil, fmt.Errorf("listen for HTTP on %q: %w", spec, err)
 	}
 	if tcp, ok := ln.Addr().(*net.TCPAddr); ok && !tcp.IP.IsLoopback() {
-		logger.Warn("HTTP server is reachable from other hosts, without authentication", "address", ln.Addr().String())
+		level := slog.LevelInfo
+		if strings.HasPrefix(addr, ":") { // whoever omits the host may not have meant all interfaces
+			level = slog.LevelWarn
+		}
+		logger.Log(context.Background(), level, "HTTP server is reachable from other hosts, without authentication", "address", ln.Addr().String())
 	}
 	return ln, nil
 }
