@@ -56,6 +56,9 @@ func releases() []string {
 // `make test` doesn't. Don't call Long in a feature's basic test, even if that test is slow.
 func Long(t TB) { t.Helper(); need(t, "long") }
 
+// Minutes is for tests that wait for minutes of real time. Only `make test-all` runs them.
+func Minutes(t TB) { t.Helper(); need(t, "minutes") }
+
 // Elixir is for tests that run Elixir, which uses Erlang/OTP 27.
 func Elixir(t TB) { t.Helper(); need(t, "elixir") }
 
