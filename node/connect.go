@@ -169,7 +169,11 @@ func (n connHandler) Down(c *peers.Conn, err error) {
 		Node: string(c.Name), Hidden: c.Hidden(), Visitor: c.Visitor(), Creation: c.Hello().Creation, ConnectionID: c.ID,
 		Reason: dist.Reason(err), Err: err,
 	})
-	n.engine.Down(string(c.Name))
+	if dist.Reason(err) == dist.ReasonTickTimeout {
+		n.engine.TimedOut(string(c.Name))
+	} else {
+		n.engine.Down(string(c.Name))
+	}
 }
 
 // via returns who requested a connection: the peer, the application or discovery.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"log/slog"
 	"net"
 	"slices"
 	"strings"
@@ -36,6 +37,7 @@ func (n *Node) startEngine() {
 		MinMembers: n.cfg.MinMembers,
 		Observer:   n.publishDecision,
 		Logger:     n.log,
+		Repeats:    n.peers.Repeats,
 	}
 	if n.cfg.MeshInterval > 0 {
 		cfg.Mesh = n.mesh
@@ -239,7 +241,11 @@ func (n *Node) waitForCluster(ctx context.Context) error {
 	}
 	err := n.engine.WaitMembers(waiting, n.cfg.MinMembers)
 	if err != nil && ctx.Err() == nil && waiting.Err() != nil {
-		n.log.Warn("cluster is still incomplete; starting anyway", "error", err)
+		level := slog.LevelWarn
+		if n.cfg.MinMembers > 0 { // the engine warns if there are too few members for longer than a restart takes
+			level = slog.LevelInfo
+		}
+		n.log.Log(ctx, level, "cluster is still incomplete; starting anyway", "error", err)
 		return nil
 	}
 	if err != nil {

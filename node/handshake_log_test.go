@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"log/slog"
@@ -16,11 +17,13 @@ import (
 	"gonode/dist"
 	"gonode/dist/handshake"
 	"gonode/internal/testkit/freeport"
+	"gonode/strategy"
+	"gonode/strategy/engine"
 )
 
-// Failed handshakes from varying ports and node names produce one summary line for each kind of failure. Other nodes
-// can still connect in the meantime.
-func TestFailedHandshakesAreLoggedAsSummary(t *testing.T) {
+// Failed handshakes from varying ports and node names don't flood the log. Other nodes can still connect in the
+// meantime.
+func TestFailedHandshakesDoNotFloodLog(t *testing.T) {
 	var log bytes.Buffer // needs no lock, because it is read only after the shutdown
 	port := freeport.Get()
 	a := start(t, "a@127.0.0.1", port, func(cfg *Config) { cfg.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
@@ -45,7 +48,38 @@ func TestFailedHandshakesAreLoggedAsSummary(t *testing.T) {
 	require.NoError(t, b.Connect(testContext(t), a.Name()))
 	require.Eventually(t, func() bool { return handshakesFailed(a) == 2*attempts }, patience, time.Millisecond)
 	require.NoError(t, shutdown(a))
-	refused := strings.Count(log.String(), "refused a ")
-	require.LessOrEqual(t, refused, 4, "the first of each kind and, at the end, the sum of the others\n%s", &log)
-	require.Equal(t, 2, strings.Count(log.String(), fmt.Sprintf(" count=%d\n", attempts-1)), &log)
+	require.Equal(t, 1, strings.Count(log.String(), "not from an Erlang node"), &log)
+	require.Less(t, strings.Count(log.String(), "different cookie"), attempts, &log)
+}
+
+// Two nodes that list each other see a wrong cookie both inbound and outbound.
+func TestWrongCookieInBothDirectionsCausesOneWarning(t *testing.T) {
+	port := freeport.Get()
+	log := make(lineLog, 1000)
+	a := start(t, "a@127.0.0.1", port, func(cfg *Config) {
+		cfg.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	})
+	b := start(t, "b@127.0.0.1", port, func(cfg *Config) { cfg.Cookie = "wrong" })
+	await := func(message string) string {
+		for {
+			if line := <-log; strings.Contains(line, message) {
+				return line
+			}
+		}
+	}
+	require.ErrorIs(t, b.Connect(testContext(t), a.Name()), handshake.ErrCookie)
+	require.Contains(t, await("refused a node"), "level=WARN")
+	lists := strategy.Func(func(ctx context.Context, out chan<- strategy.Set) error {
+		return strategy.Send(ctx, out, strategy.Set{Nodes: strategy.Nodes("test", b.Name())})
+	})
+	require.NoError(t, a.Discovery().Reconfigure(strategy.Sources(lists), engine.PruneNever, 0))
+	require.Contains(t, await("can't connect to node"), "level=DEBUG")
+}
+
+// lineLog is an io.Writer that sends each log line to the channel.
+type lineLog chan string
+
+func (l lineLog) Write(p []byte) (int, error) {
+	l <- string(p)
+	return len(p), nil
 }

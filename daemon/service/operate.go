@@ -170,20 +170,24 @@ func (o *operations) announce(ctx context.Context, n *node.Node) {
 // await waits for the cluster to form. It gives up after limit, unless limit is negative. It fails only if ctx is done.
 func (o *operations) await(ctx context.Context, n *node.Node, limit time.Duration, members int) error {
 	if limit != 0 {
-		waiting, cancel := context.WithCancel(ctx)
+		waiting, cancel := context.WithCancelCause(ctx)
 		if limit > 0 {
-			defer time.AfterFunc(limit, cancel).Stop()
+			defer time.AfterFunc(limit, func() { cancel(fmt.Errorf("waited for %v", limit)) }).Stop()
 		}
 		var extending sync.WaitGroup
 		extending.Go(func() { o.systemd.Extend(waiting, "waiting for other nodes") }) // exits when waiting is canceled
 		err := n.Discovery().WaitMembers(waiting, members)
-		cancel()
+		cancel(nil)
 		extending.Wait() // otherwise Extend could overwrite the status that Ready sets
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if err != nil {
-			o.logger.Warn("cluster is still incomplete; starting anyway", "error", err)
+			level := slog.LevelWarn
+			if members > 0 { // discovery warns if there are too few members for longer than a restart takes
+				level = slog.LevelInfo
+			}
+			o.logger.Log(ctx, level, "cluster is still incomplete; starting anyway", "error", err)
 		}
 	}
 	close(o.formed)

@@ -47,7 +47,7 @@ type Config struct {
 	Prune Prune
 
 	// MinMembers is the number of other visible nodes that should be connected. Pruning does not reduce the
-	// cluster below this number. Zero means no minimum.
+	// cluster below this number, and the engine logs a warning if it stays below. Zero means no minimum.
 	MinMembers int
 
 	// Observer, if not nil, is called with each decision, in order. It must not block.
@@ -56,6 +56,11 @@ type Config struct {
 	// Logger logs the decisions: important ones at level Info or Warn, and the rest at level Debug. If nil,
 	// nothing is logged.
 	Logger *slog.Logger
+
+	// Repeats, if not nil, is called before the engine warns that a mistake, such as handshake.ErrCookie, keeps it
+	// from connecting to the named node. If Repeats returns true, because the caller has already warned about that
+	// mistake when the node dialed in, the engine logs it at level Debug.
+	Repeats func(name string, mistake error) bool
 }
 
 // withUniqueNames copies sources, adding a suffix such as "#2" to duplicate names. It appends mesh unless mesh is nil.

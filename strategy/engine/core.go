@@ -57,6 +57,8 @@ type core struct {
 	missing int             // number of nodes that should be connected but are not
 	failing int             // number of missing nodes with at least one failed dial
 
+	shortage outage // fewer than minMembers are connected
+
 	decisions []events.Decision // for the engine to publish
 	entries   []logEntry        // for the engine to log
 	apart     []events.Decision // pairs of nodes that can't connect to each other, until checkPairs logs them
@@ -71,6 +73,7 @@ type target struct {
 
 	up      bool
 	hidden  bool // a hidden node does not count as a member
+	named   bool // a source has listed the node, and not just because it is registered with epmd, as shells are too
 	via     Via
 	since   time.Time // when it came up or went down; zero if it was never up
 	flaps   int       // consecutive connections that lasted less than stableAfter

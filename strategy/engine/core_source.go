@@ -31,9 +31,10 @@ type source struct {
 	suspect *suspect // the last result, if it still needs confirmation
 	emptied bool     // the source listed nodes earlier, but lists none now
 
-	warning   string // Set.Warning of the last result
-	hasWorked bool   // the source has listed nodes at least once without an error or a warning
-	outage    outage
+	warning     string // Set.Warning of the last result
+	hasAnswered bool   // the source has returned a complete result at least once
+	hasWorked   bool   // the source has listed nodes at least once without an error or a warning
+	outage      outage
 }
 
 type suspect struct {
@@ -54,7 +55,7 @@ func (c *core) startSource(name string) {
 	s.err = strategy.ErrPending
 	s.failing = false
 	s.suspect = nil
-	s.warning, s.hasWorked, s.outage = "", false, outage{}
+	s.warning, s.hasAnswered, s.hasWorked, s.outage = "", false, false, outage{}
 }
 
 // removeSource removes a source and drops its nodes.
@@ -102,6 +103,7 @@ func (c *core) answered(name string, set strategy.Set, now time.Time) {
 		s.suspect = nil
 	} else {
 		s.Answers++
+		s.hasAnswered = true
 		err = s.check(nodes, now)
 	}
 	c.apply(s, nodes, err, now)
@@ -133,7 +135,7 @@ func (c *core) accept(s *source, set strategy.Set, now time.Time) map[string]str
 			c.record(nil, d)
 		}
 		if refused != "" {
-			c.log(slog.LevelWarn, "ignoring invalid nodes from discovery", d, nil)
+			c.log(logEntry{level: slog.LevelWarn, message: "ignoring invalid nodes from discovery", about: d})
 		}
 	}
 	s.warning = set.Warning
@@ -233,6 +235,7 @@ func (c *core) add(s *source, name string, n strategy.Node, now time.Time) {
 	t.sortWants()
 	if s.Name != meshName {
 		t.unwantedSince, t.kept = time.Time{}, ""
+		t.named = t.named || !strings.HasPrefix(n.Origin, "epmd of ")
 	}
 	c.record(t, events.Decision{Time: now, Kind: KindWanted, Source: s.Name, Reason: n.Origin})
 }

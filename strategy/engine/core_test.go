@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -85,14 +86,17 @@ func (s *script) event(event string, args []string, now time.Time) error {
 	switch event {
 	case "set":
 		s.publish(args[0], strategy.Set{Nodes: nodesOf(args[1:])}, now)
+	case "registered":
+		s.publish(args[0], strategy.Set{Nodes: strategy.Nodes("epmd of h", args[1:]...)}, now)
 	case "partial":
 		s.publish(args[0], strategy.Set{Nodes: nodesOf(args[1:]), Partial: errors.New("timeout")}, now)
 	case "warning":
 		s.publish(args[0], strategy.Set{Nodes: nodesOf(args[1:]), Warning: "no pod matches"}, now)
 	case "nxdomain":
 		s.publish(args[0], strategy.Set{Partial: errors.Join(&net.DNSError{Err: "no such host", IsNotFound: true})}, now)
-	case "noepmd":
-		err := &epmd.Error{Op: "list the nodes", Addr: args[1] + ":4369", Reason: epmd.ReasonNoServer}
+	case "noepmd", "nohost":
+		reason := map[string]epmd.Reason{"noepmd": epmd.ReasonNoServer, "nohost": epmd.ReasonTimeout}[event]
+		err := &epmd.Error{Op: "list the nodes", Addr: args[1] + ":4369", Reason: reason}
 		s.publish(args[0], strategy.Set{Nodes: nodesOf(args[2:]), Partial: errors.Join(err)}, now)
 	case "apart":
 		s.core.apart = append(s.core.apart, events.Decision{Time: now, Kind: KindApart, Node: args[0], Peer: args[1]})
@@ -114,6 +118,8 @@ func (s *script) event(event string, args []string, now time.Time) error {
 		s.core.claimed(args[0])
 	case "down":
 		s.core.wentDown(args[0], now)
+	case "timeout":
+		s.core.timedOut(args[0], now)
 	case "ok":
 		s.core.dialed(args[0], nil, now)
 	case "fail":
@@ -207,7 +213,7 @@ func (s *script) decided() string {
 func (s *script) logged() string {
 	var all []string
 	for _, e := range s.core.entries {
-		all = append(all, fmt.Sprintf("%v %s (%s)", e.level, e.message, e.about.Node+e.about.Source))
+		all = append(all, fmt.Sprintf("%v %s (%s)", e.level, e.message, cmp.Or(e.about.Node, e.about.Source, fmt.Sprint(e.attrs))))
 	}
 	s.core.entries = nil
 	slices.Sort(all)

@@ -15,8 +15,8 @@ import (
 )
 
 // This file decides which failures deserve a warning. Failed dials and shrinking node lists are normal during a
-// deployment, so a failure causes a warning only if it can't fix itself or lasts longer than a restart. Nothing here
-// affects dialing, pruning or the published decisions.
+// deployment, so a failure causes a warning only if no deployment explains it or it lasts longer than a restart. Nothing
+// here affects dialing, pruning or the published decisions.
 
 const (
 	// restartTime is the time allowed for a node to restart, or for a source to notice that a node has left.
@@ -26,6 +26,9 @@ const (
 	// that source queries one member every meshDelay, and it must query them all to notice that a node has left.
 	meshDelay = 5 * time.Second
 
+	// tickTime is how long it takes, by default, until the connection to a silent node times out.
+	tickTime = 60 * time.Second
+
 	// stopTime is how long a node that is shutting down may stay connected while requests to it already fail.
 	stopTime = 3 * time.Second
 )
@@ -33,22 +36,22 @@ const (
 // stoppedNode is the name that an Erlang node announces in its last heartbeats, after its distribution has shut down.
 const stoppedNode = "nonode@nohost"
 
-// An outage is a period in which a node or a source keeps failing.
+// An outage is a period in which a node or a source keeps failing, or the cluster has too few members.
 type outage struct {
 	since     time.Time // zero while failures are ignored, for example because no source lists the node
 	announced bool      // the outage has been logged, at any level
 	warned    bool
-	mistake   string // the last configuration mistake that was logged
+	mistake   error // the last configuration mistake that was logged
 }
 
 // needsWarning reports whether to log a warning now. Each new configuration mistake causes a warning immediately.
 // Otherwise, an outage causes a single warning, after the grace period.
-func (u *outage) needsWarning(mistake string, grace time.Duration, now time.Time, o *actions) bool {
+func (u *outage) needsWarning(mistake error, grace time.Duration, now time.Time, o *actions) bool {
 	if u.since.IsZero() {
 		u.since = now
 	}
 	switch due := u.since.Add(grace); {
-	case mistake != "" && mistake != u.mistake:
+	case mistake != nil && mistake != u.mistake:
 		u.mistake = mistake
 	case u.warned:
 		return false
@@ -69,13 +72,34 @@ func (c *core) checkFailures(now time.Time, o *actions) {
 	for _, s := range c.sources {
 		c.checkSource(s, now, o)
 	}
+	c.checkMembers(now, o)
 	c.checkPairs(now, o)
 }
 
 // log queues an entry for the engine.
-func (c *core) log(level slog.Level, message string, about events.Decision, err error) {
+func (c *core) log(e logEntry) {
 	if len(c.entries) < maxDecisions {
-		c.entries = append(c.entries, logEntry{level, message, about, err})
+		c.entries = append(c.entries, e)
+	}
+}
+
+// timedOut is like wentDown for a node that has stopped responding. Such a node hasn't left, even if its sources have
+// dropped it. The failed dials that follow have the same cause, and get no warning of their own.
+func (c *core) timedOut(name string, now time.Time) {
+	t := c.targets[name]
+	if t == nil || !t.up {
+		return
+	}
+	c.wentDown(name, now)
+	switch {
+	case !t.hidden || t.named || t.via == ViaApplication:
+		t.outage.warned = true
+		c.log(logEntry{level: slog.LevelWarn, message: "node stopped responding", about: events.Decision{Node: name}, attrs: []slog.Attr{
+			slog.String("reason", string(dist.ReasonTickTimeout)),
+			slog.String("hint", "check whether the node hangs, the network is down, or the node has a longer net_ticktime"),
+		}})
+	case t.via == ViaPeer: // a remote shell or a command, which epmd may keep listing
+		t.outage.warned = true
 	}
 }
 
@@ -90,35 +114,38 @@ func (c *core) checkNode(t *target, meshGrace time.Duration, now time.Time, o *a
 	if t.wants[i].Source == meshName {
 		grace = meshGrace
 	}
-	about := events.Decision{Node: t.name}
+	about, mistake := events.Decision{Node: t.name}, t.mistake()
 	switch {
-	case t.outage.needsWarning(t.mistake(), grace, now, o):
-		c.log(slog.LevelWarn, "can't connect to node", about, t.lastErr)
+	case t.outage.needsWarning(mistake, grace, now, o):
+		c.log(logEntry{level: slog.LevelWarn, message: "can't connect to node", about: about, err: t.lastErr, mistake: mistake})
 	case !t.outage.announced && t.since.IsZero() && t.configured():
 		// Log this only for a node that was never up. Losing a node is already logged as "node down".
 		t.outage.announced = true
-		c.log(slog.LevelInfo, "waiting for node", about, t.lastErr)
+		c.log(logEntry{level: slog.LevelInfo, message: "waiting for node", about: about, err: t.lastErr})
 	}
 }
 
-// mistake identifies the configuration mistake that made the last dial fail. It returns "" if the failure may fix itself.
-func (t *target) mistake() string {
+// mistake identifies the configuration mistake that made the last dial fail. It returns nil if the failure may fix itself.
+func (t *target) mistake() error {
 	for _, kind := range []error{
 		handshake.ErrCookie, handshake.ErrTLS, handshake.ErrCertificate, handshake.ErrName, handshake.ErrNotAllowed,
 		handshake.ErrFlags, handshake.ErrOldVersion, handshake.ErrMalformed,
 	} {
 		if errors.Is(t.lastErr, kind) {
-			return kind.Error()
+			return kind
 		}
 	}
 	if e, ok := errors.AsType[dist.NameError](t.lastErr); ok {
-		return e.Error()
+		return e
 	}
 	if e, ok := errors.AsType[*handshake.Error](t.lastErr); ok && e.Step == "TLS" && t.since.IsZero() {
-		return handshake.ErrTLS.Error() // a node that doesn't use TLS closes the connection without giving a reason
+		return handshake.ErrTLS // a node that doesn't use TLS closes the connection without giving a reason
 	}
-	return ""
+	return nil
 }
+
+// errSettings stands for any mistake in the settings of a source, so that a changing error causes only one warning.
+var errSettings = errors.New("wrong settings")
 
 func (c *core) checkSource(s *source, now time.Time, o *actions) {
 	if s.isPending() {
@@ -131,12 +158,13 @@ func (c *core) checkSource(s *source, now time.Time, o *actions) {
 	}
 	if err == nil {
 		if s.outage.warned {
-			c.log(slog.LevelInfo, "discovery recovered", about, nil)
+			c.log(logEntry{level: slog.LevelInfo, message: "discovery recovered", about: about})
 		}
 		s.outage, s.hasWorked = outage{}, s.hasWorked || s.Nodes > 0
 		return
 	}
-	mistake := ""
+	var mistake error
+	grace := restartTime
 	switch {
 	case s.suspect != nil, s.err == errEmptied, s.err == nil && s.Nodes == 0, every(s.err, isNoSuchName):
 		// The source lists fewer nodes than before, or none. This needs no warning if the missing nodes have really left.
@@ -145,16 +173,32 @@ func (c *core) checkSource(s *source, now time.Time, o *actions) {
 			return
 		}
 	case every(s.err, c.isHostOfFailingNode): // checkNode already warns about the nodes on these hosts
+		s.outage.since = time.Time{}
 		return
-	case s.err != nil && !every(s.err, isTemporary):
-		mistake = message // identify the mistake by message, not by err, so that a changing error causes only one warning
+	case every(s.err, func(err error) bool { return c.isHostOfFailingNode(err) || c.isSilentHostOfConnectedNode(err) }):
+		grace += tickTime // if the whole host is gone, its nodes are about to time out
+	case s.err != nil && !s.hasAnswered && !every(s.err, isTemporary):
+		mistake = errSettings
 	}
 	switch {
-	case s.outage.needsWarning(mistake, restartTime, now, o):
-		c.log(slog.LevelWarn, message, about, err)
+	case s.outage.needsWarning(mistake, grace, now, o):
+		c.log(logEntry{level: slog.LevelWarn, message: message, about: about, err: err})
 	case !s.outage.announced && !s.hasWorked:
 		s.outage.announced = true
-		c.log(slog.LevelInfo, "waiting for discovery", about, err)
+		c.log(logEntry{level: slog.LevelInfo, message: "waiting for discovery", about: about, err: err})
+	}
+}
+
+func (c *core) checkMembers(now time.Time, o *actions) {
+	members := c.members()
+	counts := []slog.Attr{slog.Int("members", members), slog.Int("min_members", c.minMembers)}
+	if members >= c.minMembers {
+		if c.shortage.warned {
+			c.log(logEntry{level: slog.LevelInfo, message: "cluster has enough members again", attrs: counts})
+		}
+		c.shortage = outage{}
+	} else if c.shortage.needsWarning(nil, restartTime, now, o) {
+		c.log(logEntry{level: slog.LevelWarn, message: "cluster has too few members", attrs: counts})
 	}
 }
 
@@ -178,11 +222,22 @@ func (c *core) isHostOfFailingNode(err error) bool {
 	}
 	host, _, _ := net.SplitHostPort(e.Addr)
 	for _, t := range c.targets {
-		if !t.outage.since.IsZero() && hostOf(t.name) == host {
+		isFailing := !t.outage.since.IsZero() || t.outage.warned && t.configured()
+		if isFailing && hostOf(t.name) == host {
 			return true
 		}
 	}
 	return false
+}
+
+// isSilentHostOfConnectedNode reports whether err means that a host didn't respond, although a node on it is connected.
+func (c *core) isSilentHostOfConnectedNode(err error) bool {
+	e, ok := errors.AsType[*epmd.Error](err)
+	if !ok || e.Reason != epmd.ReasonTimeout && e.Reason != epmd.ReasonUnreachable {
+		return false
+	}
+	host, _, _ := net.SplitHostPort(e.Addr)
+	return c.hosts[host] > 0
 }
 
 // isNoSuchName reports whether err means that a DNS name has no records, as happens when a service has no instances.
@@ -224,7 +279,7 @@ func (c *core) checkPairs(now time.Time, o *actions) {
 			o.wakeAt(due)
 			return false
 		}
-		c.log(slog.LevelWarn, "Erlang nodes can't connect to each other", d, nil)
+		c.log(logEntry{level: slog.LevelWarn, message: "Erlang nodes can't connect to each other", about: d})
 		return true
 	})
 }

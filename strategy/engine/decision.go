@@ -42,6 +42,8 @@ type logEntry struct {
 	message string
 	about   events.Decision // provides the log attributes
 	err     error           // if not nil, logged as the reason
+	attrs   []slog.Attr     // further attributes
+	mistake error           // the kind of configuration mistake that err is, or nil
 }
 
 // entryOf returns the log entry for a decision. Failures get level Debug, because core.checkFailures decides whether
@@ -113,5 +115,5 @@ func (l *decisionLog) write(ctx context.Context, e logEntry) {
 	if e.err != nil {
 		attrs = append(attrs, slog.Any("reason", e.err))
 	}
-	l.log.LogAttrs(ctx, e.level, e.message, attrs...)
+	l.log.LogAttrs(ctx, e.level, e.message, append(attrs, e.attrs...)...)
 }

@@ -20,8 +20,9 @@
 // which it learns from the handshake. That host name must be resolvable.
 //
 // Each decision is logged and passed to [Config.Observer]. Recent decisions are kept for [Engine.Explain].
-// The engine logs a warning at once for a mistake such as a wrong cookie, and after 45 seconds for a failure
-// that a restart could explain. Nodes that have disconnected and are no longer listed cause no warning.
+// The engine logs a warning at once for a mistake such as a wrong cookie, and for a member that stops responding.
+// It warns after 45 seconds about what a restart could explain: an unreachable node, a failure of a source that has
+// worked, or too few members. Nodes that have closed their connection and are no longer listed cause no warning.
 package engine
 
 import (
@@ -70,6 +71,10 @@ func (e *Engine) Up(name string, via Via, hidden bool) {
 
 // Down tells the engine that the named node has disconnected.
 func (e *Engine) Down(name string) { e.change(func(now time.Time) { e.core.wentDown(name, now) }) }
+
+// TimedOut is like Down, for a node that was disconnected because it stopped responding. The engine logs a warning,
+// unless the node is hidden and may be a remote shell or a command.
+func (e *Engine) TimedOut(name string) { e.change(func(now time.Time) { e.core.timedOut(name, now) }) }
 
 // Claim tells the engine that the application is using the connection to the named node, which protects the
 // connection from pruning.
@@ -190,6 +195,9 @@ func (e *Engine) publish(ctx context.Context) {
 			}
 		}
 		for _, entry := range entries {
+			if entry.mistake != nil && e.cfg.Repeats != nil && e.cfg.Repeats(entry.about.Node, entry.mistake) {
+				entry.level = slog.LevelDebug
+			}
 			log.write(ctx, entry)
 		}
 		select {

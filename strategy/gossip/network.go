@@ -30,6 +30,7 @@ type network struct {
 	interfaces   []iface // all of the host's interfaces
 	destinations []destination
 	problems     map[string]string // the last error logged for each operation; see network.report
+	hasSent      bool              // a packet has been sent
 }
 
 type iface struct {
@@ -226,6 +227,7 @@ func (n *network) send(packet []byte) error {
 		n.s.count(func(s *Stats) { s.Sent++ })
 	}
 	if worked {
+		n.hasSent = true
 		return nil
 	}
 	return failed
@@ -330,7 +332,8 @@ func (n *network) inspect(p *Packet) {
 const maxProblems = 256
 
 // report logs a problem when it first occurs, when it changes, and when it is resolved. A nil err means that it is
-// resolved.
+// resolved. Once sending has worked, a network error is not a warning: interfaces come and go, and the engine warns if
+// sending keeps failing.
 func (n *network) report(about string, err error) {
 	last, known := n.problems[about]
 	switch {
@@ -338,7 +341,11 @@ func (n *network) report(about string, err error) {
 		n.log.Info("gossip is working again", "about", about)
 		delete(n.problems, about)
 	case err != nil && err.Error() != last:
-		n.log.Warn("gossip network error", "error", err)
+		level := slog.LevelWarn
+		if n.hasSent && about != "own name" {
+			level = slog.LevelInfo
+		}
+		n.log.Log(context.Background(), level, "gossip network error", "error", err)
 		if len(n.problems) >= maxProblems {
 			clear(n.problems)
 		}

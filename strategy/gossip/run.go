@@ -89,7 +89,7 @@ type run struct {
 	sent    bool  // a set has been sent to the engine
 	changed bool  // the set has changed since it was last sent
 
-	heard    time.Time       // when the last heartbeat from another node arrived
+	heard    time.Time       // when the last heartbeat from another node arrived, or sending last failed
 	dropped  map[Drop]uint64 // the drop counters at the time of that heartbeat
 	alone    bool            // the lack of heartbeats has been logged
 	hasHeard bool            // a heartbeat has been received
@@ -165,6 +165,9 @@ func (r *run) beat(now time.Time) {
 	r.update(r.members.nodes.Sweep(now))
 	if !r.sent && now.Sub(r.started) >= r.s.interval() {
 		r.changed = true
+	}
+	if r.failure != nil { // Set.Partial reports the cause of this silence
+		r.heard = now
 	}
 	if silence := now.Sub(r.heard); !r.alone && silence >= aloneAfter*r.s.interval() {
 		r.alone = true

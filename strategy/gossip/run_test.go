@@ -247,6 +247,8 @@ func TestNodeSetIsPartialAfterSendError(t *testing.T) {
 		time.Sleep(5 * DefaultInterval)
 		synctest.Wait()
 		require.Equal(t, "partial(unplugged)", a.next(), "the engine keeps b@h: the set is partial")
+		time.Sleep(time.Minute)
+		require.Zero(t, a.log.count("level=WARN"), "the engine warns about the error")
 		a.mu.Lock()
 		a.err = nil
 		a.mu.Unlock()

@@ -159,7 +159,7 @@ func TestWrongCookieIsCountedAndLogged(t *testing.T) {
 		require.EqualValues(t, 1, out["cookie"])
 		require.EqualValues(t, 1, in["cookie"])
 		require.Zero(t, pending)
-		require.Equal(t, 1, b.logged(`msg="refused a node with a different cookie" address=10.0.0.1:9000 peer=a@h`))
+		require.Equal(t, 1, b.logged(`msg="refused a node with a different cookie" address=10.0.0.1:9000 peer=a@h hint="set the same`))
 		require.Empty(t, a.takeEvents()+b.takeEvents())
 	})
 }

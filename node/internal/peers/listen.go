@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"log/slog"
@@ -34,7 +35,7 @@ func (ps *Peers) accept() {
 			return
 		default: // such as too many open files, or a connection that was already closed
 			pause = min(max(5*time.Millisecond, 2*pause), time.Second)
-			ps.logFailure(slog.LevelWarn, "can't accept connections from other nodes", err, "pause", pause)
+			ps.logFailure(slog.LevelWarn, "can't accept connections from other nodes", failure{kind: "accept"}, "error", err)
 			if !pace.Sleep(ps.ctx, pause) {
 				return
 			}
@@ -66,7 +67,8 @@ func (ps *Peers) addPending(nc net.Conn) *pendingConn {
 
 // serveInbound performs the handshake on an inbound connection, and then starts serving the connection.
 func (ps *Peers) serveInbound(s *pendingConn) {
-	var name gen.Atom
+	var name gen.Atom    // set if the handshake is recorded in the state of that peer
+	var refused gen.Atom // set if the peer is refused before that
 	var answer handshake.Admission
 	var given *dynamicName
 	conn, err := ps.cfg.TLS.Server(ps.ctx, s.conn, ps.cfg.SetupTime)
@@ -76,6 +78,7 @@ func (ps *Peers) serveInbound(s *pendingConn) {
 		Admit: func(h dist.Hello) handshake.Admission {
 			switch {
 			case !secure && !ps.cfg.TLS.Plain(string(h.Name)):
+				refused = h.Name
 				return handshake.AdmitNoTLS
 			case h.Flags.Has(dist.FlagNameMe):
 				return handshake.AdmitOK // the peer gets a unique name, so there can't be a conflict
@@ -116,7 +119,7 @@ func (ps *Peers) serveInbound(s *pendingConn) {
 	if err != nil {
 		ps.releaseDynamicName(given)
 		s.conn.Close()
-		ps.logHandshake(s.conn.RemoteAddr(), name, err)
+		ps.logHandshake(s.conn.RemoteAddr(), cmp.Or(name, refused), err)
 	}
 	ps.count(ps.in, err)
 }

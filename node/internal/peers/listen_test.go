@@ -97,7 +97,7 @@ func TestAcceptErrorsAreRetriedWithBackoff(t *testing.T) {
 		}
 		w.start("b@h").connect("a@h")
 		require.Equal(t, (5+10+20+40+80+160+320+640+4*1000)*time.Millisecond, time.Since(begin))
-		require.Equal(t, 1, a.logged("can't accept connections from other nodes"))
+		require.Equal(t, 1, a.logged(`level=WARN msg="can't accept connections from other nodes"`))
 		begin = time.Now()
 		a.listener.conns <- errors.New("too many open files")
 		w.start("c@h").connect("a@h")

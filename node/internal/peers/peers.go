@@ -78,6 +78,8 @@ type Peers struct {
 	tasks  sync.WaitGroup // the accept loop, handshakes, attempts and connections
 	self   *Conn
 
+	failures failureLog
+
 	mu        sync.Mutex
 	stopping  bool
 	lastID    uint64 // the most recently assigned Conn.ID
@@ -86,7 +88,6 @@ type Peers struct {
 	pending   []*pendingConn // oldest first
 	evicted   uint64
 	in, out   map[string]uint64       // number of handshakes by result
-	failures  map[string]*suppressed  // failures in the last minute, by kind
 	freeNames []dynamicName           // dynamic names that are available for reuse, oldest first
 	drops     map[gen.Atom]*dropCount // by node
 }
@@ -96,7 +97,7 @@ func New(cfg Config) *Peers {
 	cfg.Conn.SendLimit = cmp.Or(cfg.Conn.SendLimit, 1<<20)
 	ps := &Peers{
 		cfg: cfg, all: make(map[gen.Atom]*Peer), totals: Totals{Downs: make(map[gen.Atom]uint64)},
-		in: noResults(), out: noResults(), failures: make(map[string]*suppressed), drops: make(map[gen.Atom]*dropCount),
+		in: noResults(), out: noResults(), drops: make(map[gen.Atom]*dropCount),
 	}
 	ps.ctx, ps.cancel = context.WithCancel(context.Background())
 	ps.self = ps.newConn(&Peer{Name: cfg.Self.Name, peers: ps})
@@ -222,6 +223,7 @@ func (ps *Peers) Add(nc net.Conn, r dist.Result, inbound bool) error {
 // run serves a connection until it ends.
 func (ps *Peers) run(c *Conn, wire *dist.Conn) {
 	published := wire.Flags().Has(dist.FlagPublished) // both nodes are visible
+	ps.failures.forget(c.Name)
 	ps.logChange(c, "node up", "hidden", c.Hidden(), "inbound", c.Inbound, "address", wire.RemoteAddr().String())
 	if published && ps.cfg.Greeting != nil {
 		_ = wire.Post(ps.cfg.Greeting) // if the connection has failed, Serve returns the error below

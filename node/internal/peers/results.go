@@ -3,13 +3,8 @@ package peers
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"maps"
-	"net"
 	"slices"
-	"time"
-
-	"ergo.services/ergo/gen"
 
 	"gonode/dist/handshake"
 )
@@ -59,61 +54,4 @@ func result(err error) string {
 		return "timeout"
 	}
 	return "closed"
-}
-
-// refusals maps the handshake results that indicate a misconfiguration to their log messages.
-var refusals = map[string]string{
-	"cookie":    "refused a node with a different cookie",
-	"flags":     "refused a node that is too old",
-	"tls":       "refused a node because TLS failed",
-	"malformed": "refused a connection that is not from an Erlang node",
-}
-
-// logHandshake logs a failed inbound handshake.
-func (ps *Peers) logHandshake(addr net.Addr, peer gen.Atom, err error) {
-	level := slog.LevelWarn
-	message, misconfigured := refusals[result(err)]
-	if !misconfigured {
-		level, message = slog.LevelDebug, "handshake failed"
-	}
-	ps.logFailure(level, message, err, "address", addr.String(), "peer", string(peer))
-}
-
-// failureInterval is how long further failures of the same kind are counted instead of logged.
-const failureInterval = time.Minute
-
-// suppressed summarizes the failures of one kind that haven't been logged yet.
-type suppressed struct {
-	count   int
-	details []any // log attributes of the most recent failure
-}
-
-// logFailure logs a failure with rate limiting, because anyone who can reach the port can cause failures. The first
-// failure of a kind is logged immediately. Further failures in the next minute are summarized in one line, regardless
-// of their address or node name. logFailure never waits for the logger.
-func (ps *Peers) logFailure(level slog.Level, message string, err error, details ...any) {
-	details = append(details, "error", err)
-	kind := message + ": " + result(err)
-	ps.mu.Lock()
-	defer ps.mu.Unlock()
-	if more := ps.failures[kind]; more != nil {
-		more.count++
-		more.details = details
-		return
-	}
-	more := &suppressed{}
-	ps.failures[kind] = more
-	ps.tasks.Go(func() { // exits after failureInterval, or when ps.ctx is done
-		ps.cfg.Logger.Log(context.Background(), level, message, details...)
-		select {
-		case <-time.After(failureInterval):
-		case <-ps.ctx.Done():
-		}
-		ps.mu.Lock()
-		delete(ps.failures, kind)
-		ps.mu.Unlock()
-		if more.count > 0 {
-			ps.cfg.Logger.Log(context.Background(), level, message, append(more.details, "count", more.count)...)
-		}
-	})
 }
