@@ -45,7 +45,7 @@ if [ $status = 0 ]; then
   echo "With Erlang/OTP $release:"
   needs="${GONODE_TEST:-} otp$release"
   dir=$(integration/otp.sh --dir)
-  if [ -x "$dir/elixir/iex" ] && [ -x "$dir/otp27/erl" ]; then needs+=" values"; fi
+  if [ -x "$dir/elixir/iex" ] && [ -x "$dir/otp27/erl" ]; then needs+=" quickelixir"; fi
   # Disable Go's test cache, because it doesn't track the programs that these tests start. The tests have timeouts, so
   # at most eight run at once. With two packages at a time, one keeps the machine busy while Go links the other, or
   # while the other waits for its last test.

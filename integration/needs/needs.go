@@ -65,14 +65,12 @@ func Elixir(t TB) { t.Helper(); need(t, "elixir") }
 // Dialyzer is for tests that run Dialyzer, which `integration/otp.sh dialyzer` installs.
 func Dialyzer(t TB) { t.Helper(); need(t, "dialyzer") }
 
-// Values is for tests that check generated values against Elixir. It reports whether the test should generate many values or
-// only a few. `make test` runs these tests with a few values, provided that otp.sh has installed Elixir.
-func Values(t TB) (many bool) {
+// QuickElixir is like Elixir, but `make test` also runs these tests, provided that otp.sh has installed Elixir.
+func QuickElixir(t TB) {
 	t.Helper()
-	if !Asked("values") {
+	if !Asked("quickelixir") {
 		Elixir(t)
 	}
-	return Asked("elixir")
 }
 
 // IPv6 is for tests that use the address ::1. On hosts without IPv6, such as most containers, these tests are skipped

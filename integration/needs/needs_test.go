@@ -33,16 +33,11 @@ func TestSkipsUnlessRequirementIsListed(t *testing.T) {
 	}
 }
 
-func TestValuesChoosesSampleSizeFromEnvironment(t *testing.T) {
-	for asked, want := range map[string][2]bool{
-		"otp27":        {false, true},
-		"otp27 values": {false, false},
-		"elixir":       {true, false},
-		"all":          {true, false},
-	} {
+func TestElixirIncludesQuickElixir(t *testing.T) {
+	for asked, runs := range map[string]bool{"otp27": false, "otp27 quickelixir": true, "elixir": true, "all": true} {
 		t.Setenv("GONODE_TEST", asked)
 		var s skipped
-		many := Values(&s)
-		require.Equal(t, want, [2]bool{many, s.why != ""}, asked)
+		QuickElixir(&s)
+		require.Equal(t, runs, s.why == "", asked)
 	}
 }

@@ -31,8 +31,7 @@ var (
 
 // eachElixir runs a test with usualElixir, or with every Elixir version if GONODE_TEST is all.
 func eachElixir(t *testing.T, test func(t *testing.T, e elixir)) {
-	needs.Long(t)
-	needs.Elixir(t)
+	needs.QuickElixir(t)
 	t.Parallel()
 	all := []elixir{usualElixir}
 	if needs.Asked("all") {
@@ -188,6 +187,8 @@ func (p *mixProject) release() string {
 
 // TestMixExample builds examples/mix, runs its tests, and runs its release.
 func TestMixExample(t *testing.T) {
+	needs.Long(t)
+	needs.Elixir(t)
 	eachElixir(t, func(t *testing.T, e elixir) {
 		p := copyExample(t, e)
 		p.write("priv/native/stock", "") // where earlier versions have left their executable
@@ -336,6 +337,8 @@ func isRunning(pid int) bool {
 
 // The test runs the ExUnit tests in testdata/traps, whose Go program crashes, floods its log and is killed.
 func TestElixirAppCopesWithMisbehavingGoProgram(t *testing.T) {
+	needs.Long(t)
+	needs.Elixir(t)
 	eachElixir(t, func(t *testing.T, e elixir) {
 		// The package and the self-contained module differ only in how they are compiled. If both are available, run only
 		// the recompilation tests for the self-contained module.

@@ -125,8 +125,9 @@ func withValues(t *testing.T, scenario func(t *testing.T, call func(function str
 
 // Random Go values must become the same terms that Elixir itself would build, and must come back unchanged.
 func TestGoValuesRoundTripThroughElixir(t *testing.T) {
+	needs.QuickElixir(t)
 	count := 30
-	if needs.Values(t) {
+	if needs.Asked("elixir") {
 		count = 1000
 	}
 	withValues(t, func(t *testing.T, call func(string, any, ...any) error) {
