@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 	"gonode/internal/cli"
 	"gonode/internal/util/hostname"
 	"gonode/internal/util/input"
+	"gonode/internal/util/nearest"
 	"gonode/node"
 )
 
@@ -108,7 +110,24 @@ func (f *Flags) Open(ctx context.Context, a *cli.App, target string, timeout tim
 			break
 		}
 	}
-	return furthest, failure
+	return furthest, f.suggestName(ctx, target, timeout, failure)
+}
+
+// suggestName adds a hint to err if the target isn't registered with epmd, but a node with a similar name is.
+func (f *Flags) suggestName(ctx context.Context, target string, timeout time.Duration, err error) error {
+	if !errors.Is(err, epmd.ErrNotFound) {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	alive, host, _ := dist.ParseName(cli.FullNames(target)[0])
+	registered, _ := (&epmd.Client{Port: f.Port.Port}).Names(ctx, host) // on failure, there is no suggestion
+	for _, n := range registered {
+		if n.Name != alive && nearest.IsMisspelling(alive, n.Name) {
+			return cli.WithHint(err, "did you mean %s?", n.Name+strings.TrimPrefix(target, alive))
+		}
+	}
+	return err
 }
 
 // progress ranks a connection error by how far the attempt got.
