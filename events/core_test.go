@@ -26,6 +26,7 @@ import (
 //	subscribe p@a [option...]         p calls the server, as it does for unsubscribe and members
 //	subscribe p@a by q@b [option...]  q calls the server for p
 //	exit p@a, kill a                  stop a process, or the relay of a node
+//	reack a                           the relay repeats its last acknowledgment, as it does for a resent batch
 //	hold to a, hold from a            keep signals in transit until the connection breaks, or until "release"
 //	wait 200ms, limit 3
 //	counts                            shows the server's counters, and the relays and monitors that exist
@@ -98,6 +99,10 @@ func (s *script) run(words []string) (string, error) {
 		s.exit(s.process(args[0]).pid)
 	case "kill":
 		s.exit(sortedPIDs(s.nodes[gen.Atom(args[0])].relays)[0])
+	case "reack":
+		n := s.nodes[gen.Atom(args[0])]
+		r := n.relays[sortedPIDs(n.relays)[0]]
+		r.Tell(atomDelivered, r.Last)
 	case "hold":
 		n := s.nodes[gen.Atom(args[1])]
 		s.held[map[string]*[]simSignal{"to": &n.in, "from": &n.out}[args[0]]] = true
@@ -372,8 +377,8 @@ func (s *sequence) checkSettled() (views int) {
 		require.Len(s.t, n.relays, min(subscribers[name], 1), "seed %d", s.seed)
 		require.Len(s.t, n.monitored, len(n.relays), "seed %d", s.seed)
 		for _, r := range n.relays {
-			require.Len(s.t, r.groups, subscribers[name], "seed %d", s.seed)
-			require.Empty(s.t, r.exited, "seed %d", s.seed)
+			require.Len(s.t, r.Groups, subscribers[name], "seed %d", s.seed)
+			require.Empty(s.t, r.Exited, "seed %d", s.seed)
 		}
 	}
 	require.Equal(s.t, subscribers["a"]+subscribers["b"]+subscribers["go"], s.core.subscribers, "seed %d", s.seed)

@@ -12,6 +12,7 @@ import (
 	"ergo.services/ergo/gen"
 
 	"gonode/etf"
+	"gonode/internal/testkit/relaytest"
 )
 
 // world simulates everything that the server's core interacts with: the hub, the mailbox, a clock, and nodes with their
@@ -40,7 +41,7 @@ type simNode struct {
 	up        *NodeUp     // nil while it is disconnected
 	in, out   []simSignal // in transit to the node, and to the server
 	processes map[gen.PID]*simProcess
-	relays    map[gen.PID]*simRelay
+	relays    map[gen.PID]*relaytest.Model
 	monitored map[gen.PID]bool // the pids that the server monitors
 	sent      int              // number of messages that the server has sent to it
 }
@@ -52,13 +53,6 @@ type simProcess struct {
 	pid     gen.PID
 	receive func(message any)
 	inexact bool // it may have missed or repeated an event, in a case where the documentation allows that
-}
-
-// simRelay behaves like relay.erl.
-type simRelay struct {
-	feed, last int64
-	groups     map[gen.PID]int64
-	exited     map[gen.PID]bool
 }
 
 // simReply is the reply to a call, as a simProcess receives it.
@@ -84,7 +78,7 @@ func (w *world) node(name gen.Atom) *simNode {
 // restart replaces a disconnected node with a new incarnation.
 func (w *world) restart(n *simNode) {
 	n.creation++
-	n.processes, n.relays, n.monitored = make(map[gen.PID]*simProcess), make(map[gen.PID]*simRelay), make(map[gen.PID]bool)
+	n.processes, n.relays, n.monitored = make(map[gen.PID]*simProcess), make(map[gen.PID]*relaytest.Model), make(map[gen.PID]bool)
 }
 
 func (w *world) newPID(n *simNode) gen.PID {
@@ -111,9 +105,7 @@ func (w *world) connect(n *simNode) {
 		Visitor: strings.HasPrefix(string(n.name), "visitor"), Hidden: strings.HasPrefix(string(n.name), "hidden"),
 	}
 	w.hub = append(w.hub, *n.up)
-	for _, pid := range sortedPIDs(n.relays) {
-		w.announce(n, pid)
-	}
+	w.updateRelays(n, (*relaytest.Model).Connect)
 }
 
 // disconnect breaks the connection to a node. Signals in transit are lost.
@@ -128,7 +120,7 @@ func (w *world) disconnect(n *simNode) {
 		w.mailbox = append(w.mailbox, func() { w.core.processDown(pid, gen.ErrNoConnection) })
 	}
 	clear(n.monitored)
-	maps.DeleteFunc(n.relays, func(_ gen.PID, r *simRelay) bool { return len(r.groups) == 0 })
+	w.updateRelays(n, (*relaytest.Model).Disconnect)
 }
 
 // exit stops a process or a relay.
@@ -137,11 +129,7 @@ func (w *world) exit(pid gen.PID) {
 	delete(n.processes, pid)
 	delete(n.relays, pid)
 	w.reportDown(n, pid)
-	for _, relay := range sortedPIDs(n.relays) {
-		if _, ok := n.relays[relay].groups[pid]; ok {
-			w.subscriberExited(n, relay, pid)
-		}
-	}
+	w.updateRelays(n, func(r *relaytest.Model) { r.ProcessExited(pid) })
 }
 
 // reportDown triggers the server's monitor of pid, if there is one. Like Ergo, it puts the DOWN message at the front of the
@@ -158,23 +146,13 @@ func (w *world) reportDown(n *simNode, pid gen.PID) {
 	}})
 }
 
-func (w *world) subscriberExited(n *simNode, relay, pid gen.PID) {
-	r := n.relays[relay]
-	delete(r.groups, pid)
-	r.exited[pid] = true
-	w.tell(n, atomExited, relay, etf.List{pid})
-	if n.up == nil && len(r.groups) == 0 {
-		delete(n.relays, relay)
+// updateRelays applies a change to each relay of a node, and removes those that exit as a result.
+func (w *world) updateRelays(n *simNode, change func(*relaytest.Model)) {
+	for _, pid := range sortedPIDs(n.relays) {
+		if change(n.relays[pid]); !n.relays[pid].Running() {
+			delete(n.relays, pid)
+		}
 	}
-}
-
-func (w *world) announce(n *simNode, relay gen.PID) {
-	exited := etf.List{}
-	for _, pid := range sortedPIDs(n.relays[relay].exited) {
-		exited = append(exited, pid)
-	}
-	w.tell(n, atomReady, relay, n.relays[relay].feed)
-	w.tell(n, atomExited, relay, exited)
 }
 
 func (w *world) tell(n *simNode, message ...any) {
@@ -194,44 +172,6 @@ func (w *world) toNode(n *simNode, arrive, lost func()) {
 		return
 	}
 	n.in = append(n.in, simSignal{arrive, lost})
-}
-
-func (w *world) relayReceives(n *simNode, relay gen.PID, message any) {
-	if message == atomStop {
-		w.exit(relay)
-		return
-	}
-	r, batch := n.relays[relay], message.(etf.Tuple)
-	send := func(pid gen.PID, messages any) {
-		for _, message := range messages.(etf.List) {
-			if p := n.processes[pid]; p != nil {
-				p.receive(message)
-			}
-		}
-	}
-	if id := batch[1].(int64); id > r.last {
-		r.last = id
-		for _, pid := range batch[2].(etf.List) {
-			delete(r.groups, pid.(gen.PID))
-			delete(r.exited, pid.(gen.PID))
-		}
-		for _, item := range batch[3].(etf.List) {
-			for _, pid := range sortedPIDs(r.groups) {
-				if published := item.(etf.Tuple); r.groups[pid] == published[0] {
-					send(pid, published[1])
-				}
-			}
-		}
-		for _, item := range batch[4].(etf.List) {
-			catchUp := item.(etf.Tuple)
-			pid := catchUp[0].(gen.PID)
-			send(pid, catchUp[1])
-			if r.groups[pid] = catchUp[2].(int64); n.processes[pid] == nil {
-				w.subscriberExited(n, relay, pid)
-			}
-		}
-	}
-	w.tell(n, atomDelivered, relay, batch[1])
 }
 
 // stepServer lets the server read the hub and one message. It returns false if there was nothing to do.
@@ -291,8 +231,10 @@ func (w *world) send(to gen.PID, message any) {
 	w.toNode(n, func() {
 		if p := n.processes[to]; p != nil {
 			p.receive(message)
-		} else if n.relays[to] != nil {
-			w.relayReceives(n, to, message)
+		} else if r := n.relays[to]; r != nil {
+			if r.Receive(message); !r.Running() {
+				w.exit(to)
+			}
 		}
 	}, func() {
 		if p := n.processes[to]; p != nil {
@@ -331,8 +273,17 @@ func (w *world) startRelay(node gen.Atom, feed int64) {
 	if n := w.nodes[node]; !strings.HasPrefix(string(node), "go") {
 		w.toNode(n, func() {
 			pid := w.newPID(n)
-			n.relays[pid] = &simRelay{feed: feed, groups: make(map[gen.PID]int64), exited: make(map[gen.PID]bool)}
-			w.announce(n, pid)
+			n.relays[pid] = &relaytest.Model{
+				Feed:  feed,
+				Tell:  func(tag gen.Atom, body any) { w.tell(n, tag, pid, body) },
+				Alive: func(pid gen.PID) bool { return n.processes[pid] != nil },
+				Send: func(to gen.PID, message any) {
+					if p := n.processes[to]; p != nil {
+						p.receive(message)
+					}
+				},
+			}
+			n.relays[pid].Connect()
 		}, func() {})
 	}
 }
