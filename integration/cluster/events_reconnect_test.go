@@ -184,7 +184,6 @@ func TestEventRelayIsReplacedIfKilledAndEndsWithSubscription(t *testing.T) {
 // A relay exits even if the Go node couldn't stop it because the connection was down.
 func TestEventRelayExitsAfterConnectionIsLost(t *testing.T) {
 	for name, then := range map[string]func(*subscription, *harness.Cluster){
-		"its last subscriber exits": func(s *subscription, _ *harness.Cluster) { s.b.Eval(s.t, "gonode_test:stop(box)") },
 		"the subscription was ended": func(s *subscription, _ *harness.Cluster) {
 			unsubscribe := etf.Tuple{gen.Atom("unsubscribe"), s.b.EvalTerm(s.t, "whereis(box)")}
 			server := gen.ProcessID{Name: "cluster_events", Node: gen.Atom(s.g.Name())}

@@ -26,7 +26,7 @@ import (
 // TestRelayBehavesLikeItsModel runs events/relay.erl and the model that the unit tests use through testdata/relay.txt and a
 // random script. After each command, both must have sent the same messages. The result lists them by recipient.
 //
-//	start [impatient]     start a server and a relay, which may give up at once on a lost connection
+//	start [impatient]     start a server and a relay, which may give up on a lost connection after 200 ms
 //	deliver ID ITEM...    send a batch: -p detaches p, 1:a,b publishes to group 1, and p/1:a,b catches p up for group 1
 //	stop, noise           send stop, or messages that the relay must ignore
 //	exit p, crash         stop a subscriber, or the server
@@ -107,6 +107,9 @@ func (r *relayPair) run(words []string) (string, error) {
 		r.crashed = true
 		harness.Eventually(r.t, "the server has exited", func() bool { _, err := r.g.Runtime().ProcessInfo(r.server.PID()); return err != nil })
 	case "down":
+		if r.impatient { // other nodes that connect must not prolong the wait
+			r.eval("timer:send_interval(10, %s, {nodeup, other@host, []})", r.literal(r.relay))
+		}
 		require.True(r.t, r.g.Disconnect(r.b.Name()))
 		harness.EvalWithin(r.t, r.b, "false", "lists:member('%s', nodes(connected))", r.g.Name())
 		r.connected = false
@@ -151,7 +154,7 @@ func (r *relayPair) start(impatient bool) {
 
 	variables := map[string]any{"Server": r.server.PID(), "Feed": 7, "Patience": time.Hour.Milliseconds()}
 	if impatient {
-		variables["Patience"] = 0
+		variables["Patience"] = 200
 	}
 	spawn := func(ctx context.Context, module, function string, result any, args ...any) error {
 		return r.g.RPC(ctx, r.b.Name(), "erlang", "spawn", result, gen.Atom(module), gen.Atom(function), etf.List(args))
@@ -243,7 +246,8 @@ func (r *relayPair) compare() {
 // pid returns a subscriber, which it starts if necessary. A subscriber leaves its messages in its mailbox.
 func (r *relayPair) pid(name string) gen.PID {
 	if _, ok := r.pids[name]; !ok {
-		r.pids[name] = r.b.EvalTerm(r.t, "spawn(timer, sleep, [infinity])").(gen.PID)
+		// Load the module first, or the code server's reply would pass through that mailbox.
+		r.pids[name] = r.b.EvalTerm(r.t, "code:ensure_loaded(timer), spawn(timer, sleep, [infinity])").(gen.PID)
 		r.received[r.pids[name]] = etf.List{}
 	}
 	return r.pids[name]
