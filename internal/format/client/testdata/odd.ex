@@ -30,9 +30,9 @@ defmodule MyShop.Odd do
 
     * `:servers` - a server in any form that `GenServer.call/3` accepts, or a list of servers.
       They are tried in order, connected nodes first, skipping those that are down or
-      overloaded. It can also be a function without arguments or a `{module, function, args}`
-      tuple that returns the servers. To spread calls over a process group, return
-      `Enum.shuffle(:pg.get_members("odd"))`.
+      overloaded. A server whose connection is full is tried last. The setting can also be a
+      function without arguments or a `{module, function, args}` tuple that returns the servers.
+      To spread calls over a process group, return `Enum.shuffle(:pg.get_members("odd"))`.
 
     * `:timeout` - the time limit of a call in milliseconds, or `:infinity`. Defaults to `5000`.
       A function's `Timeout` in Go overrides it, and `with_timeout/2` overrides both.
