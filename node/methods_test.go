@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"ergo.services/ergo/gen"
@@ -68,85 +69,88 @@ func (s stock) methods() node.Methods {
 }
 
 func TestServeMethodsDispatchesAndValidatesCalls(t *testing.T) {
-	t.Parallel()
-	n, elixir := nodetest.Pair(t)
-	require.NoError(t, node.ServeMethods(n, "stock", stock{}.methods()))
-	for _, c := range []struct{ request, reply string }{
-		{`{:reserve, "tea", 2}`, `{:ok, %{id: "tea", count: 2, ttl: 60000}}`},
-		{`{:reserve, "tea", 2, ttl: 5000}`, `{:ok, %{id: "tea", count: 2, ttl: 5000}}`},
-		{`{:reserve, "tea", 2, %{note: "!"}}`, `{:ok, %{id: "tea!", count: 2, ttl: 0}}`},
-		{`{:reserve, "tea", 2, []}`, `{:ok, %{id: "tea", count: 2, ttl: 0}}`},
-		{`{:reserve, "tea", 2, nil}`, `{:ok, %{id: "tea", count: 2, ttl: 60000}}`},
-		{`{:reserve, "gold", 1}`, `{:error, "sold out"}`},
-		{`{:reserve, "lead", 1}`, `{:error, {:too_heavy, 1}}`},
-		{`{:cancel, "7"}`, `:ok`},
-		{`{:cancel, ""}`, `{:error, "no such reservation"}`},
-		{`:status`, `{:ok, %{"tea" => 3}}`},
-		{`{:status}`, `{:ok, %{"tea" => 3}}`},
-		{`{:page, 1}`, `{:ok, {1, nil, nil}}`},
-		{`{:page, 1, 10}`, `{:ok, {1, 10, nil}}`},
-		{`{:page, 1, nil, "b"}`, `{:ok, {1, nil, "b"}}`},
-		{`{:count, [%{id: "a", more: true}]}`, `{:ok, 1}`}, // unknown keys are rejected only in an options argument
-		{`{:exists?, "tea"}`, `{:ok, true}`},
+	synctest.Test(t, func(t *testing.T) {
+		n, elixir := nodetest.Pair(t)
+		require.NoError(t, node.ServeMethods(n, "stock", stock{}.methods()))
+		for _, c := range []struct{ request, reply string }{
+			{`{:reserve, "tea", 2}`, `{:ok, %{id: "tea", count: 2, ttl: 60000}}`},
+			{`{:reserve, "tea", 2, ttl: 5000}`, `{:ok, %{id: "tea", count: 2, ttl: 5000}}`},
+			{`{:reserve, "tea", 2, %{note: "!"}}`, `{:ok, %{id: "tea!", count: 2, ttl: 0}}`},
+			{`{:reserve, "tea", 2, []}`, `{:ok, %{id: "tea", count: 2, ttl: 0}}`},
+			{`{:reserve, "tea", 2, nil}`, `{:ok, %{id: "tea", count: 2, ttl: 60000}}`},
+			{`{:reserve, "gold", 1}`, `{:error, "sold out"}`},
+			{`{:reserve, "lead", 1}`, `{:error, {:too_heavy, 1}}`},
+			{`{:cancel, "7"}`, `:ok`},
+			{`{:cancel, ""}`, `{:error, "no such reservation"}`},
+			{`:status`, `{:ok, %{"tea" => 3}}`},
+			{`{:status}`, `{:ok, %{"tea" => 3}}`},
+			{`{:page, 1}`, `{:ok, {1, nil, nil}}`},
+			{`{:page, 1, 10}`, `{:ok, {1, 10, nil}}`},
+			{`{:page, 1, nil, "b"}`, `{:ok, {1, nil, "b"}}`},
+			{`{:count, [%{id: "a", more: true}]}`, `{:ok, 1}`}, // unknown keys are rejected only in an options argument
+			{`{:exists?, "tea"}`, `{:ok, true}`},
 
-		{`{:reserve, "tea", "2"}`, `{:error, {:badarg, "reserve: count: \"2\" doesn't fit int"}}`},
-		{`{:reserve, "tea", 2, tll: 5000}`, `{:error, {:badarg, "reserve: opts: unknown key tll: did you mean ttl?"}}`},
-		{`{:reserve, "tea", 2, ttl: :x}`, `{:error, {:badarg, "reserve: opts.ttl: :x doesn't fit time.Duration"}}`},
-		{`{:count, [%{count: 1}, %{count: 1.5}]}`, `{:error, {:badarg, "count: items[1].count: 1.5 doesn't fit int"}}`},
-		{`{:reserve, "tea"}`, `{:error, {:undef, "stock has no function reserve/1; it has reserve(sku, count, opts)"}}`},
-		{`{:status, 1}`, `{:error, {:undef, "stock has no function status/1; it has status()"}}`},
-		{`{:resrve, "tea", 2}`,
-			`{:error, {:undef, "stock has no function resrve/2; did you mean reserve(sku, count, opts)?"}}`},
-		{`:drink`, `{:error, {:undef, "stock has no function drink/0"}}`},
-		{`%{sku: 1}`, `{:error, {:badarg, "\#{sku => 1} doesn't name a function of stock; call {Function, Argument, ...}"}}`},
-		{`{}`, `{:error, {:badarg, "{} doesn't name a function of stock; call {Function, Argument, ...}"}}`},
-		{`{"x"}`, `{:error, {:badarg, "{<<\"x\">>} doesn't name a function of stock; call {Function, Argument, ...}"}}`},
-	} {
-		elixir.Call("stock", c.request).Returns(c.reply)
-	}
-	elixir.Call("stock", ":fail").Exits(`{{:panic, "on fire"}, _}`)
+			{`{:reserve, "tea", "2"}`, `{:error, {:badarg, "reserve: count: \"2\" doesn't fit int"}}`},
+			{`{:reserve, "tea", 2, tll: 5000}`, `{:error, {:badarg, "reserve: opts: unknown key tll: did you mean ttl?"}}`},
+			{`{:reserve, "tea", 2, ttl: :x}`, `{:error, {:badarg, "reserve: opts.ttl: :x doesn't fit time.Duration"}}`},
+			{`{:count, [%{count: 1}, %{count: 1.5}]}`, `{:error, {:badarg, "count: items[1].count: 1.5 doesn't fit int"}}`},
+			{`{:reserve, "tea"}`, `{:error, {:undef, "stock has no function reserve/1; it has reserve(sku, count, opts)"}}`},
+			{`{:status, 1}`, `{:error, {:undef, "stock has no function status/1; it has status()"}}`},
+			{`{:resrve, "tea", 2}`,
+				`{:error, {:undef, "stock has no function resrve/2; did you mean reserve(sku, count, opts)?"}}`},
+			{`:drink`, `{:error, {:undef, "stock has no function drink/0"}}`},
+			{`%{sku: 1}`, `{:error, {:badarg, "\#{sku => 1} doesn't name a function of stock; call {Function, Argument, ...}"}}`},
+			{`{}`, `{:error, {:badarg, "{} doesn't name a function of stock; call {Function, Argument, ...}"}}`},
+			{`{"x"}`, `{:error, {:badarg, "{<<\"x\">>} doesn't name a function of stock; call {Function, Argument, ...}"}}`},
+		} {
+			elixir.Call("stock", c.request).Returns(c.reply)
+		}
+		elixir.Call("stock", ":fail").Exits(`{{:panic, "on fire"}, _}`)
 
-	counted := func() bool { // a call is counted only after its reply has been sent
-		services := n.Stats().Services
-		reserve := services["stock:reserve"].Results
-		unknown := services["stock"].Results
-		return reserve["ok"] == 5 && reserve["error"] == 6 && services["stock:fail"].Results["panic"] == 1 &&
-			unknown["error"] == 5
-	}
-	require.Eventually(t, counted, time.Minute, time.Millisecond)
+		counted := func() bool { // a call is counted only after its reply has been sent
+			services := n.Stats().Services
+			reserve := services["stock:reserve"].Results
+			unknown := services["stock"].Results
+			return reserve["ok"] == 5 && reserve["error"] == 6 && services["stock:fail"].Results["panic"] == 1 &&
+				unknown["error"] == 5
+		}
+		require.Eventually(t, counted, time.Minute, time.Millisecond)
+	})
 }
 
 func TestCastsGoToMethodsAndPlainMessagesToOnMessage(t *testing.T) {
-	t.Parallel()
-	messages := make(chan string, 1)
-	casts := make(chan string, 1)
-	var log bytes.Buffer // safe without a lock, because it is read only after the shutdown
-	n, elixir := nodetest.Pair(t, func(c *node.Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
-	require.NoError(t, node.ServeMethods(n, "stock", stock{casts}.methods(),
-		node.OnMessage(func(_ context.Context, m string) { messages <- m })))
-	elixir.Cast("stock", `{:cancel, "7"}`)
-	require.Equal(t, "7", <-casts)
-	elixir.Send("stock", `"hello"`)
-	require.Equal(t, "hello", <-messages)
-	elixir.Cast("stock", `{:cancel, ""}`)
-	elixir.Cast("stock", `{:cancle, ""}`)
-	elixir.Cast("stock", `:fail`)
-	elixir.Call("stock", ":status").Returns("{:ok, _}")
-	require.NoError(t, n.Shutdown(t.Context()))
-	require.Regexp(t, `service=stock:cancel .*error="no such reservation"`, log.String())
-	require.Regexp(t, `service=stock .*did you mean cancel\(id\)\?`, log.String())
-	require.Contains(t, log.String(), `panic in service stock:fail`)
+	synctest.Test(t, func(t *testing.T) {
+		messages := make(chan string, 1)
+		casts := make(chan string, 1)
+		var log bytes.Buffer // safe without a lock, because it is read only after the shutdown
+		n, elixir := nodetest.Pair(t, func(c *node.Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
+		require.NoError(t, node.ServeMethods(n, "stock", stock{casts}.methods(),
+			node.OnMessage(func(_ context.Context, m string) { messages <- m })))
+		elixir.Cast("stock", `{:cancel, "7"}`)
+		require.Equal(t, "7", <-casts)
+		elixir.Send("stock", `"hello"`)
+		require.Equal(t, "hello", <-messages)
+		elixir.Cast("stock", `{:cancel, ""}`)
+		elixir.Cast("stock", `{:cancle, ""}`)
+		elixir.Cast("stock", `:fail`)
+		elixir.Call("stock", ":status").Returns("{:ok, _}")
+		require.NoError(t, n.Shutdown(t.Context()))
+		require.Regexp(t, `service=stock:cancel .*error="no such reservation"`, log.String())
+		require.Regexp(t, `service=stock .*did you mean cancel\(id\)\?`, log.String())
+		require.Contains(t, log.String(), `panic in service stock:fail`)
+	})
 }
 
 func TestMessagesAreDroppedWithoutOnMessage(t *testing.T) {
-	t.Parallel()
-	n, elixir := nodetest.Pair(t)
-	casts := make(chan string, 1)
-	require.NoError(t, node.ServeMethods(n, "stock", stock{casts}.methods()))
-	elixir.Send("stock", `{:cancel, "7"}`)
-	elixir.Cast("stock", `{:cancel, "8"}`)
-	require.Equal(t, "8", <-casts)
-	require.EqualValues(t, 1, n.Stats().Undelivered)
+	synctest.Test(t, func(t *testing.T) {
+		n, elixir := nodetest.Pair(t)
+		casts := make(chan string, 1)
+		require.NoError(t, node.ServeMethods(n, "stock", stock{casts}.methods()))
+		elixir.Send("stock", `{:cancel, "7"}`)
+		elixir.Cast("stock", `{:cancel, "8"}`)
+		require.Equal(t, "8", <-casts)
+		require.EqualValues(t, 1, n.Stats().Undelivered)
+	})
 }
 
 func TestServeMethodsRejectsInvalidDefinitions(t *testing.T) {
@@ -184,51 +188,52 @@ func TestServeMethodsRejectsInvalidDefinitions(t *testing.T) {
 }
 
 func TestMiddlewareSeesFunctionNamesAndArguments(t *testing.T) {
-	t.Parallel()
-	type seen struct {
-		name    string
-		request any
-		result  any
-		err     string
-	}
-	var calls []seen
-	n, elixir := nodetest.Pair(t, func(c *node.Config) {
-		c.Middleware = []node.Middleware{func(ctx context.Context, call *node.CallInfo, next func(context.Context) error) error {
-			if call.Kind == node.KindOutgoing {
-				return next(ctx)
-			}
-			s := seen{name: call.Name, request: call.Request}
-			err := next(ctx)
-			if err != nil {
-				s.err = err.Error()
-			}
-			s.result = call.Result
-			calls = append(calls, s)
-			return err
-		}}
+	synctest.Test(t, func(t *testing.T) {
+		type seen struct {
+			name    string
+			request any
+			result  any
+			err     string
+		}
+		var calls []seen
+		n, elixir := nodetest.Pair(t, func(c *node.Config) {
+			c.Middleware = []node.Middleware{func(ctx context.Context, call *node.CallInfo, next func(context.Context) error) error {
+				if call.Kind == node.KindOutgoing {
+					return next(ctx)
+				}
+				s := seen{name: call.Name, request: call.Request}
+				err := next(ctx)
+				if err != nil {
+					s.err = err.Error()
+				}
+				s.result = call.Result
+				calls = append(calls, s)
+				return err
+			}}
+		})
+		require.NoError(t, node.ServeMethods(n, "stock", stock{}.methods()))
+		length := func(_ context.Context, s string) (int, error) { return len(s), nil }
+		require.NoError(t, node.Serve(n, "length", length))
+		require.NoError(t, n.Export("text", "length", length))
+		elixir.Call("stock", `{:reserve, "tea", 2}`).Returns(`{:ok, _}`)
+		elixir.Call("stock", `{:cancel, "7"}`).Returns(`:ok`)
+		elixir.Call("stock", `{:cancel, 7}`).Returns(`{:error, {:badarg, _}}`)
+		elixir.Call("stock", `{:cancle, "7"}`).Returns(`{:error, {:undef, _}}`)
+		elixir.Call("length", `"tea"`).Returns(`{:ok, 3}`)
+		elixir.Call("length", `7`).Returns(`{:error, _}`)
+		elixir.RPC("text", "length", `"tea"`).Returns(`3`)
+		elixir.RPC("text", "length", 7).Exits(`_`)
+		require.Equal(t, []seen{
+			{"stock:reserve", []any{"tea", 2, (*reserveOptions)(nil)}, reservation{"tea", 2, time.Minute}, ""},
+			{"stock:cancel", []any{"7"}, nil, ""},
+			{"stock:cancel", nil, nil, "cancel: id: 7 doesn't fit string"},
+			{"stock", nil, nil, "stock has no function cancle/1; did you mean cancel(id)?"},
+			{"length", "tea", 3, ""},
+			{"length", nil, nil, "invalid request: 7 doesn't fit string"},
+			{"text:length/1", []any{"tea"}, 3, ""},
+			{"text:length/1", nil, nil, "exception error: badarg"},
+		}, calls)
 	})
-	require.NoError(t, node.ServeMethods(n, "stock", stock{}.methods()))
-	length := func(_ context.Context, s string) (int, error) { return len(s), nil }
-	require.NoError(t, node.Serve(n, "length", length))
-	require.NoError(t, n.Export("text", "length", length))
-	elixir.Call("stock", `{:reserve, "tea", 2}`).Returns(`{:ok, _}`)
-	elixir.Call("stock", `{:cancel, "7"}`).Returns(`:ok`)
-	elixir.Call("stock", `{:cancel, 7}`).Returns(`{:error, {:badarg, _}}`)
-	elixir.Call("stock", `{:cancle, "7"}`).Returns(`{:error, {:undef, _}}`)
-	elixir.Call("length", `"tea"`).Returns(`{:ok, 3}`)
-	elixir.Call("length", `7`).Returns(`{:error, _}`)
-	elixir.RPC("text", "length", `"tea"`).Returns(`3`)
-	elixir.RPC("text", "length", 7).Exits(`_`)
-	require.Equal(t, []seen{
-		{"stock:reserve", []any{"tea", 2, (*reserveOptions)(nil)}, reservation{"tea", 2, time.Minute}, ""},
-		{"stock:cancel", []any{"7"}, nil, ""},
-		{"stock:cancel", nil, nil, "cancel: id: 7 doesn't fit string"},
-		{"stock", nil, nil, "stock has no function cancle/1; did you mean cancel(id)?"},
-		{"length", "tea", 3, ""},
-		{"length", nil, nil, "invalid request: 7 doesn't fit string"},
-		{"text:length/1", []any{"tea"}, 3, ""},
-		{"text:length/1", nil, nil, "exception error: badarg"},
-	}, calls)
 }
 
 func TestServiceDescribesItsFunctions(t *testing.T) {

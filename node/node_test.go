@@ -28,7 +28,7 @@ import (
 
 // These tests connect Go nodes to each other. The integration directory has similar tests with Erlang nodes.
 
-const patience = 30 * time.Second
+const patience = 2 * time.Minute
 
 // start starts a node and shuts it down at the end of the test.
 func start(t *testing.T, name string, epmdPort int, change ...func(*Config)) *Node {

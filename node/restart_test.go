@@ -49,18 +49,19 @@ func TestSingleWorkerStaysExclusiveAcrossRestart(t *testing.T) {
 }
 
 func TestServiceRestartsIfKilledBeforeServeReturns(t *testing.T) {
-	t.Parallel()
-	n, elixir := nodetest.Pair(t)
-	pids := make(chan gen.PID, 2)
-	require.NoError(t,
-		node.Serve(n, "brief", func(_ context.Context, v any) (any, error) { return v, nil }, node.OnStart(func(pid gen.PID) {
-			if pids <- pid; len(pids) == 1 {
-				require.NoError(t, n.Runtime().Kill(pid))
-				require.Eventually(t, func() bool { _, err := n.Runtime().ProcessPID("brief"); return err != nil }, time.Minute, time.Millisecond)
-			}
-		})))
-	require.Eventually(t, func() bool { return len(pids) == 2 }, time.Minute, time.Millisecond)
-	elixir.Call("brief", "1").Returns("{:ok, 1}")
+	synctest.Test(t, func(t *testing.T) {
+		n, elixir := nodetest.Pair(t)
+		pids := make(chan gen.PID, 2)
+		require.NoError(t,
+			node.Serve(n, "brief", func(_ context.Context, v any) (any, error) { return v, nil }, node.OnStart(func(pid gen.PID) {
+				if pids <- pid; len(pids) == 1 {
+					require.NoError(t, n.Runtime().Kill(pid))
+					require.Eventually(t, func() bool { _, err := n.Runtime().ProcessPID("brief"); return err != nil }, time.Minute, time.Millisecond)
+				}
+			})))
+		require.Eventually(t, func() bool { return len(pids) == 2 }, time.Minute, time.Millisecond)
+		elixir.Call("brief", "1").Returns("{:ok, 1}")
+	})
 }
 
 // After a restart, OnStart may block or panic. That must not keep any service from being restarted again.

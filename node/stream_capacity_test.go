@@ -200,22 +200,24 @@ func TestStreamsBeyondLimitAreRefusedAtOnce(t *testing.T) {
 }
 
 func TestUploadAcceptsBatchesOfItems(t *testing.T) {
-	_, elixir, _ := serveImports(t)
-	for _, c := range []struct {
-		messages []string
-		want     string
-	}{
-		{[]string{`{:items, [1, 2]}`, `{:item, 3}`, `{:items, []}`, `{:items, [4000]}`}, `{:ok, 4006}`},
-		{[]string{`{:items, [1]}`, `{:items, [2, :three]}`}, `{:error, {:badarg, "sum: numbers[2]: :three doesn't fit int"}}`},
-		{[]string{`{:items, 1}`}, `{:error, {:badarg, "the items in {items, Items} must be a list"}}`},
-	} {
-		pid := openUpload(elixir, "sum")
-		elixir.Call(pid, `:more_batches`).Returns(`{:more, _}`)
-		for _, message := range c.messages {
-			elixir.Send(pid, message)
+	synctest.Test(t, func(t *testing.T) {
+		_, elixir, _ := serveImports(t)
+		for _, c := range []struct {
+			messages []string
+			want     string
+		}{
+			{[]string{`{:items, [1, 2]}`, `{:item, 3}`, `{:items, []}`, `{:items, [4000]}`}, `{:ok, 4006}`},
+			{[]string{`{:items, [1]}`, `{:items, [2, :three]}`}, `{:error, {:badarg, "sum: numbers[2]: :three doesn't fit int"}}`},
+			{[]string{`{:items, 1}`}, `{:error, {:badarg, "the items in {items, Items} must be a list"}}`},
+		} {
+			pid := openUpload(elixir, "sum")
+			elixir.Call(pid, `:more_batches`).Returns(`{:more, _}`)
+			for _, message := range c.messages {
+				elixir.Send(pid, message)
+			}
+			elixir.Call(pid, `:eof`).Returns(c.want)
 		}
-		elixir.Call(pid, `:eof`).Returns(c.want)
-	}
+	})
 }
 
 // The function returns before the caller sends eof, so its outcome is encoded in advance.

@@ -107,134 +107,140 @@ func servePrices(t *testing.T, opts ...node.ServeOption) (*node.Node, *nodetest.
 }
 
 func TestStreamDeliversItemsAndErrors(t *testing.T) {
-	t.Parallel()
-	n, elixir, _ := servePrices(t)
-	elixir.Stream("prices", `{:export, 2}`).Returns(`[%{sku: "tea0", cents: 0}, %{sku: "tea1", cents: 1}]`)
-	elixir.Stream("prices", `{:export, 0}`).Returns(`[]`)
-	elixir.Stream("prices", `:none`).Returns(`[]`)
-	elixir.Stream("prices", `:forever`, 3).Returns(`[0, 1, 2]`)
-	elixir.Stream("prices", `{:lines, "one\ntwo\nthree"}`).Returns(`["one", "two", "three"]`)
-	elixir.Stream("prices", `{:open, "paris"}`).Returns(`{:error, "no such shop"}`)
-	elixir.Stream("prices", `{:fail, 3}`).Returns(`{:error, :sold_out}`)
-	elixir.Stream("prices", `:odd`).Returns(`{:error, _}`)
-	elixir.Stream("prices", `:crash`).Exits(`{{:panic, "on fire"}, _}`)
-	elixir.Stream("prices", `{:export, "all"}`).Returns(`{:error, {:badarg, _}}`)
+	synctest.Test(t, func(t *testing.T) {
+		n, elixir, _ := servePrices(t)
+		elixir.Stream("prices", `{:export, 2}`).Returns(`[%{sku: "tea0", cents: 0}, %{sku: "tea1", cents: 1}]`)
+		elixir.Stream("prices", `{:export, 0}`).Returns(`[]`)
+		elixir.Stream("prices", `:none`).Returns(`[]`)
+		elixir.Stream("prices", `:forever`, 3).Returns(`[0, 1, 2]`)
+		elixir.Stream("prices", `{:lines, "one\ntwo\nthree"}`).Returns(`["one", "two", "three"]`)
+		elixir.Stream("prices", `{:open, "paris"}`).Returns(`{:error, "no such shop"}`)
+		elixir.Stream("prices", `{:fail, 3}`).Returns(`{:error, :sold_out}`)
+		elixir.Stream("prices", `:odd`).Returns(`{:error, _}`)
+		elixir.Stream("prices", `:crash`).Exits(`{{:panic, "on fire"}, _}`)
+		elixir.Stream("prices", `{:export, "all"}`).Returns(`{:error, {:badarg, _}}`)
 
-	var all []price
-	elixir.Stream("prices", `{:export, 50000}`).Store(&all)
-	require.Len(t, all, 50_000)
-	require.Equal(t, price{"tea49999", 49_999}, all[49_999])
-	require.Eventually(t, func() bool { return n.Stats().Services["prices"].Running == 0 }, time.Minute, time.Millisecond)
+		var all []price
+		elixir.Stream("prices", `{:export, 50000}`).Store(&all)
+		require.Len(t, all, 50_000)
+		require.Equal(t, price{"tea49999", 49_999}, all[49_999])
+		require.Eventually(t, func() bool { return n.Stats().Services["prices"].Running == 0 }, time.Minute, time.Millisecond)
+	})
 }
 
 // The reader may be local or remote, and need not be the process that opened the stream.
 func TestAnyProcessCanReadAStream(t *testing.T) {
-	t.Parallel()
-	n, elixir, _ := servePrices(t)
-	here, err := n.Mailbox("reader")
-	require.NoError(t, err)
-	there, err := elixir.Node.Mailbox("reader")
-	require.NoError(t, err)
-	service := gen.ProcessID{Name: "prices", Node: gen.Atom(n.Name())}
-	for _, opener := range []*node.Mailbox{here, there} {
-		for name, reader := range map[string]*node.Mailbox{n.Name(): here, elixir.Name(): there} {
-			var opened gen.PID
-			require.NoError(t, opener.Call(t.Context(), service, etf.Tuple{gen.Atom("export"), 3}, etf.OK(&opened)))
-			require.NoError(t, opener.Send(t.Context(), gen.ProcessID{Name: "reader", Node: gen.Atom(name)}, opened))
-			message, err := reader.Receive(t.Context())
-			require.NoError(t, err)
-			pid := message.Body // the pid as the reader's node sees it
-			var all []price
-			for {
-				var next any
-				require.NoError(t, reader.Call(t.Context(), pid, gen.Atom("next"), &next))
-				if next == gen.Atom("eof") {
-					break
+	synctest.Test(t, func(t *testing.T) {
+		n, elixir, _ := servePrices(t)
+		here, err := n.Mailbox("reader")
+		require.NoError(t, err)
+		there, err := elixir.Node.Mailbox("reader")
+		require.NoError(t, err)
+		service := gen.ProcessID{Name: "prices", Node: gen.Atom(n.Name())}
+		for _, opener := range []*node.Mailbox{here, there} {
+			for name, reader := range map[string]*node.Mailbox{n.Name(): here, elixir.Name(): there} {
+				var opened gen.PID
+				require.NoError(t, opener.Call(t.Context(), service, etf.Tuple{gen.Atom("export"), 3}, etf.OK(&opened)))
+				require.NoError(t, opener.Send(t.Context(), gen.ProcessID{Name: "reader", Node: gen.Atom(name)}, opened))
+				message, err := reader.Receive(t.Context())
+				require.NoError(t, err)
+				pid := message.Body // the pid as the reader's node sees it
+				var all []price
+				for {
+					var next any
+					require.NoError(t, reader.Call(t.Context(), pid, gen.Atom("next"), &next))
+					if next == gen.Atom("eof") {
+						break
+					}
+					var items []price
+					require.NoError(t, etf.Convert(next, etf.OK(&items)))
+					all = append(all, items...)
 				}
-				var items []price
-				require.NoError(t, etf.Convert(next, etf.OK(&items)))
-				all = append(all, items...)
+				require.Equal(t, []price{{"tea0", 0}, {"tea1", 1}, {"tea2", 2}}, all)
 			}
-			require.Equal(t, []price{{"tea0", 0}, {"tea1", 1}, {"tea2", 2}}, all)
 		}
-	}
+	})
 }
 
 // Closing a stream, in whatever way, doesn't count as a failed call.
 func TestClosingStreamCancelsItsFunction(t *testing.T) {
-	t.Parallel()
-	n, elixir, p := servePrices(t)
-	box, err := elixir.Node.Mailbox("")
-	require.NoError(t, err)
-	service := gen.ProcessID{Name: "prices", Node: gen.Atom(n.Name())}
-	for name, end := range map[string]func(pid gen.PID){
-		"closed":       func(pid gen.PID) { box.Exit(pid, gen.Atom("shutdown")) },
-		"killed":       func(pid gen.PID) { box.Exit(pid, gen.Atom("kill")) },
-		"disconnected": func(gen.PID) { elixir.Disconnect() },
-	} {
-		for _, function := range []gen.Atom{"forever", "wait"} {
-			var pid gen.PID
-			require.NoError(t, box.Call(t.Context(), service, function, etf.OK(&pid)), name)
-			var items []int
-			require.NoError(t, box.Call(t.Context(), pid, gen.Atom("next"), etf.OK(&items)), name)
-			require.NotEmpty(t, items)
-			end(pid)
-			require.ErrorIs(t, <-p.ended, context.Canceled, name)
-			if name == "disconnected" {
-				elixir.Reconnect()
+	synctest.Test(t, func(t *testing.T) {
+		n, elixir, p := servePrices(t)
+		box, err := elixir.Node.Mailbox("")
+		require.NoError(t, err)
+		service := gen.ProcessID{Name: "prices", Node: gen.Atom(n.Name())}
+		for name, end := range map[string]func(pid gen.PID){
+			"closed":       func(pid gen.PID) { box.Exit(pid, gen.Atom("shutdown")) },
+			"killed":       func(pid gen.PID) { box.Exit(pid, gen.Atom("kill")) },
+			"disconnected": func(gen.PID) { elixir.Disconnect() },
+		} {
+			for _, function := range []gen.Atom{"forever", "wait"} {
+				var pid gen.PID
+				require.NoError(t, box.Call(t.Context(), service, function, etf.OK(&pid)), name)
+				var items []int
+				require.NoError(t, box.Call(t.Context(), pid, gen.Atom("next"), etf.OK(&items)), name)
+				require.NotEmpty(t, items)
+				end(pid)
+				require.ErrorIs(t, <-p.ended, context.Canceled, name)
+				if name == "disconnected" {
+					elixir.Reconnect()
+				}
 			}
 		}
-	}
-	require.Eventually(t, func() bool {
-		all := n.Stats().Services
-		return all["prices:forever"].Results["ok"]+all["prices:wait"].Results["ok"] == 6 && all["prices"].Running == 0
-	}, time.Minute, time.Millisecond, "%+v", n.Stats().Services)
+		require.Eventually(t, func() bool {
+			all := n.Stats().Services
+			return all["prices:forever"].Results["ok"]+all["prices:wait"].Results["ok"] == 6 && all["prices"].Running == 0
+		}, time.Minute, time.Millisecond, "%+v", n.Stats().Services)
+	})
 }
 
 // There must be no reply even if the request arrives before the stream's process has exited.
 func TestRequestAfterEOFGetsNoReply(t *testing.T) {
-	t.Parallel()
-	_, elixir, _ := servePrices(t)
-	for range 1000 {
-		var pid gen.PID
-		elixir.Call("prices", `:none`).Store(etf.OK(&pid))
-		elixir.Call(pid, `:next`).Returns(`:eof`)
-		elixir.Call(pid, `:next`).Exits(`_`)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		_, elixir, _ := servePrices(t)
+		for range 1000 {
+			var pid gen.PID
+			elixir.Call("prices", `:none`).Store(etf.OK(&pid))
+			elixir.Call(pid, `:next`).Returns(`:eof`)
+			elixir.Call(pid, `:next`).Exits(`_`)
+		}
+	})
 }
 
 func TestTimedOutReadLosesNoItems(t *testing.T) {
-	t.Parallel()
-	n, elixir := nodetest.Pair(t)
-	items := make(chan int)
-	require.NoError(t, node.ServeMethods(n, "prices", node.Methods{"watch": func(context.Context) iter.Seq[int] {
-		return func(yield func(int) bool) {
-			for i := range items {
-				yield(i)
+	synctest.Test(t, func(t *testing.T) {
+		n, elixir := nodetest.Pair(t)
+		items := make(chan int)
+		require.NoError(t, node.ServeMethods(n, "prices", node.Methods{"watch": func(context.Context) iter.Seq[int] {
+			return func(yield func(int) bool) {
+				for i := range items {
+					yield(i)
+				}
 			}
-		}
-	}}))
-	var pid gen.PID
-	elixir.Call("prices", `:watch`).Store(etf.OK(&pid))
-	elixir.Call(pid, `:next`, time.Millisecond).Exits(`:timeout`)
-	elixir.Call(pid, `:other`).Returns(`{:error, {:badarg, _}}`) // this round trip ensures that the node has seen the timeout
-	items <- 1
-	elixir.Call(pid, `:next`).Returns(`{:ok, [1]}`)
-	close(items)
-	elixir.Call(pid, `:next`).Returns(`:eof`)
+		}}))
+		var pid gen.PID
+		elixir.Call("prices", `:watch`).Store(etf.OK(&pid))
+		elixir.Call(pid, `:next`, time.Millisecond).Exits(`:timeout`)
+		elixir.Call(pid, `:other`).Returns(`{:error, {:badarg, _}}`) // this round trip ensures that the node has seen the timeout
+		items <- 1
+		elixir.Call(pid, `:next`).Returns(`{:ok, [1]}`)
+		close(items)
+		elixir.Call(pid, `:next`).Returns(`:eof`)
+	})
 }
 
 // The iterators must also block instead of running far ahead of their readers.
 func TestOpenStreamsHoldNoSharedWorker(t *testing.T) {
-	t.Parallel()
-	n, elixir, p := servePrices(t, node.Workers(2))
-	for range 20 {
-		elixir.Call("prices", `:forever`).Returns(`{:ok, _}`)
-	}
-	elixir.Call("prices", `:short`).Returns(`{:ok, "quick"}`)
-	// Poll, because the short call may still count as running for a moment after its reply has arrived.
-	require.Eventually(t, func() bool { return n.Stats().Services["prices"].Running == 20 }, time.Minute, time.Millisecond)
-	require.Empty(t, p.ended)
+	synctest.Test(t, func(t *testing.T) {
+		n, elixir, p := servePrices(t, node.Workers(2))
+		for range 20 {
+			elixir.Call("prices", `:forever`).Returns(`{:ok, _}`)
+		}
+		elixir.Call("prices", `:short`).Returns(`{:ok, "quick"}`)
+		// Poll, because the short call may still count as running for a moment after its reply has arrived.
+		require.Eventually(t, func() bool { return n.Stats().Services["prices"].Running == 20 }, time.Minute, time.Millisecond)
+		require.Empty(t, p.ended)
+	})
 }
 
 func TestSingleWorkerServiceCannotReturnStreams(t *testing.T) {
@@ -243,19 +249,20 @@ func TestSingleWorkerServiceCannotReturnStreams(t *testing.T) {
 }
 
 func TestMaxStreamsLimitsOpenStreams(t *testing.T) {
-	t.Parallel()
-	n, elixir := nodetest.Pair(t, func(c *node.Config) { c.MaxStreams = 2 })
-	p := prices{make(chan error, 100)}
-	require.NoError(t, node.ServeMethods(n, "prices", p.methods()))
-	var first gen.PID
-	elixir.Call("prices", `:forever`).Store(etf.OK(&first))
-	elixir.Call("prices", `{:export, 1}`).Returns(`{:ok, _}`)
-	elixir.Call("prices", `{:export, 1}`).Returns(`{:error, :overloaded}`)
-	elixir.Call("prices", `:short`).Returns(`{:ok, "quick"}`)
-	elixir.Node.Exit(gen.PID{}, first, gen.Atom("shutdown"))
-	<-p.ended
-	require.Eventually(t, func() bool { return n.Stats().Services["prices"].Running == 1 }, time.Minute, time.Millisecond)
-	elixir.Call("prices", `{:export, 1}`).Returns(`{:ok, _}`)
+	synctest.Test(t, func(t *testing.T) {
+		n, elixir := nodetest.Pair(t, func(c *node.Config) { c.MaxStreams = 2 })
+		p := prices{make(chan error, 100)}
+		require.NoError(t, node.ServeMethods(n, "prices", p.methods()))
+		var first gen.PID
+		elixir.Call("prices", `:forever`).Store(etf.OK(&first))
+		elixir.Call("prices", `{:export, 1}`).Returns(`{:ok, _}`)
+		elixir.Call("prices", `{:export, 1}`).Returns(`{:error, :overloaded}`)
+		elixir.Call("prices", `:short`).Returns(`{:ok, "quick"}`)
+		elixir.Node.Exit(gen.PID{}, first, gen.Atom("shutdown"))
+		<-p.ended
+		require.Eventually(t, func() bool { return n.Stats().Services["prices"].Running == 1 }, time.Minute, time.Millisecond)
+		elixir.Call("prices", `{:export, 1}`).Returns(`{:ok, _}`)
+	})
 }
 
 // The reader of the endless stream receives an error that explains why it stopped.

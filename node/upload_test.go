@@ -96,87 +96,91 @@ func endless(yield func([]byte) bool) {
 }
 
 func TestUploadCanBeReceivedAsReaderOrIterator(t *testing.T) {
-	t.Parallel()
-	_, elixir, _ := serveImports(t, func(c *node.Config) { c.MaxStreams = 1 })
-	elixir.Upload("imports", `{:size, :upload}`, make([]byte, 5<<20)).Returns(`{:ok, 5242880}`)
-	elixir.Upload("imports", `{:size, :upload}`, `[]`).Returns(`{:ok, 0}`)
-	elixir.Upload("imports", `{:same, :upload, "one two"}`, `["on", "", ["e", 32], "two"]`).Returns(`:ok`)
-	elixir.Upload("imports", `{:line, "> ", :upload}`, endless).Returns(`{:ok, "> line\n"}`)
-	elixir.Upload("imports", `{:sum, :upload}`, slices.Repeat([]int{2}, 5000)).Returns(`{:ok, 10000}`)
-	elixir.Upload("imports", `{:crash, :upload}`, endless).Exits(`{{:panic, "on fire"}, _}`)
+	synctest.Test(t, func(t *testing.T) {
+		_, elixir, _ := serveImports(t, func(c *node.Config) { c.MaxStreams = 1 })
+		elixir.Upload("imports", `{:size, :upload}`, make([]byte, 5<<20)).Returns(`{:ok, 5242880}`)
+		elixir.Upload("imports", `{:size, :upload}`, `[]`).Returns(`{:ok, 0}`)
+		elixir.Upload("imports", `{:same, :upload, "one two"}`, `["on", "", ["e", 32], "two"]`).Returns(`:ok`)
+		elixir.Upload("imports", `{:line, "> ", :upload}`, endless).Returns(`{:ok, "> line\n"}`)
+		elixir.Upload("imports", `{:sum, :upload}`, slices.Repeat([]int{2}, 5000)).Returns(`{:ok, 10000}`)
+		elixir.Upload("imports", `{:crash, :upload}`, endless).Exits(`{{:panic, "on fire"}, _}`)
+	})
 }
 
 func TestOnlyIteratorsCanSkipInvalidUploadItems(t *testing.T) {
-	t.Parallel()
-	_, elixir, _ := serveImports(t, func(c *node.Config) { c.MaxStreams = 1 })
-	// A function that takes an iterator may skip an item of the wrong type. With an io.Reader, such an item fails the call
-	// even if the function ignores the error.
-	elixir.Upload("imports", `{:sum, :upload}`, `[1, :two]`).Returns(`{:error, {:badarg, "sum: numbers[1]: :two doesn't fit int"}}`)
-	elixir.Upload("imports", `{:valid, :upload}`, `[%{sku: "tea"}, 7, %{sku: "rice"}]`).Returns(`{:ok, ["tea", "rice"]}`)
-	elixir.Upload("imports", `{:careless, :upload}`, `["one", 2.0, "three"]`).Returns(`{:error, {:badarg, _}}`)
+	synctest.Test(t, func(t *testing.T) {
+		_, elixir, _ := serveImports(t, func(c *node.Config) { c.MaxStreams = 1 })
+		// A function that takes an iterator may skip an item of the wrong type. With an io.Reader, such an item fails the call
+		// even if the function ignores the error.
+		elixir.Upload("imports", `{:sum, :upload}`, `[1, :two]`).Returns(`{:error, {:badarg, "sum: numbers[1]: :two doesn't fit int"}}`)
+		elixir.Upload("imports", `{:valid, :upload}`, `[%{sku: "tea"}, 7, %{sku: "rice"}]`).Returns(`{:ok, ["tea", "rice"]}`)
+		elixir.Upload("imports", `{:careless, :upload}`, `["one", 2.0, "three"]`).Returns(`{:error, {:badarg, _}}`)
+	})
 }
 
 func TestUploadDataMayBePassedInOrdinaryCall(t *testing.T) {
-	t.Parallel()
-	n, elixir, _ := serveImports(t)
-	elixir.Call("imports", `{:size, "hello"}`).Returns(`{:ok, 5}`)
-	elixir.Call("imports", `{:sum, [1, 2, 3]}`).Returns(`{:ok, 6}`)
-	elixir.Call("imports", `{:sum, []}`).Returns(`{:ok, 0}`)
-	elixir.Call("imports", `{:sum, 7}`).
-		Returns(`{:error, {:badarg, "sum: numbers must be a list, or the atom upload to send it as a stream"}}`)
+	synctest.Test(t, func(t *testing.T) {
+		n, elixir, _ := serveImports(t)
+		elixir.Call("imports", `{:size, "hello"}`).Returns(`{:ok, 5}`)
+		elixir.Call("imports", `{:sum, [1, 2, 3]}`).Returns(`{:ok, 6}`)
+		elixir.Call("imports", `{:sum, []}`).Returns(`{:ok, 0}`)
+		elixir.Call("imports", `{:sum, 7}`).
+			Returns(`{:error, {:badarg, "sum: numbers must be a list, or the atom upload to send it as a stream"}}`)
 
-	var size int
-	require.NoError(t, n.Call(t.Context(), gen.Atom("imports"), etf.Tuple{gen.Atom("size"), []byte("four")}, etf.OK(&size)))
-	require.Equal(t, 4, size)
-	err := n.Call(t.Context(), gen.Atom("imports"), etf.Tuple{gen.Atom("size"), &io.LimitedReader{}}, etf.OK(&size))
-	require.ErrorContains(t, err, "file must be a binary")
+		var size int
+		require.NoError(t, n.Call(t.Context(), gen.Atom("imports"), etf.Tuple{gen.Atom("size"), []byte("four")}, etf.OK(&size)))
+		require.Equal(t, 4, size)
+		err := n.Call(t.Context(), gen.Atom("imports"), etf.Tuple{gen.Atom("size"), &io.LimitedReader{}}, etf.OK(&size))
+		require.ErrorContains(t, err, "file must be a binary")
+	})
 }
 
 func TestAbortedUploadGivesErrorInsteadOfEOF(t *testing.T) {
-	t.Parallel()
-	var cancel atomic.Pointer[context.CancelFunc]
-	n, elixir, m := serveImports(t, func(c *node.Config) {
-		c.MaxFrame, c.MaxStreams = 1<<20, 1
-		c.Middleware = []node.Middleware{func(ctx context.Context, _ *node.CallInfo, next func(context.Context) error) error {
-			ctx, stop := context.WithCancel(ctx)
-			defer stop()
-			cancel.Store(&stop)
-			return next(ctx)
-		}}
-	})
-	for _, c := range []struct {
-		cut   func(pid gen.PID)
-		reply string // empty if the caller exits
-	}{
-		{func(pid gen.PID) { elixir.Node.Exit(gen.PID{}, pid, gen.Atom("normal")) }, ""},
-		{func(pid gen.PID) { elixir.Node.Exit(gen.PID{}, pid, gen.Atom("kill")) }, ""},
-		{func(gen.PID) { elixir.Disconnect(); elixir.Reconnect() }, ""},
-		{func(gen.PID) { (*cancel.Load())() }, `{:error, "context canceled"}`},
-		{func(pid gen.PID) { elixir.Send(pid, `"no item"`) }, `{:error, {:badarg, _}}`},
-		{func(pid gen.PID) { elixir.Send(pid, etf.Tuple{gen.Atom("item"), make([]byte, 2<<20)}) }, `{:error, {:badarg, _}}`},
-		{func(pid gen.PID) { // a sender that ignores the window
-			for range 3 {
-				elixir.Send(pid, etf.Tuple{gen.Atom("item"), make([]byte, 64<<10)})
+	synctest.Test(t, func(t *testing.T) {
+		var cancel atomic.Pointer[context.CancelFunc]
+		n, elixir, m := serveImports(t, func(c *node.Config) {
+			c.MaxFrame, c.MaxStreams = 1<<20, 1
+			c.Middleware = []node.Middleware{func(ctx context.Context, _ *node.CallInfo, next func(context.Context) error) error {
+				ctx, stop := context.WithCancel(ctx)
+				defer stop()
+				cancel.Store(&stop)
+				return next(ctx)
+			}}
+		})
+		for _, c := range []struct {
+			cut   func(pid gen.PID)
+			reply string // empty if the caller exits
+		}{
+			{func(pid gen.PID) { elixir.Node.Exit(gen.PID{}, pid, gen.Atom("normal")) }, ""},
+			{func(pid gen.PID) { elixir.Node.Exit(gen.PID{}, pid, gen.Atom("kill")) }, ""},
+			{func(gen.PID) { elixir.Disconnect(); elixir.Reconnect() }, ""},
+			{func(gen.PID) { (*cancel.Load())() }, `{:error, "context canceled"}`},
+			{func(pid gen.PID) { elixir.Send(pid, `"no item"`) }, `{:error, {:badarg, _}}`},
+			{func(pid gen.PID) { elixir.Send(pid, etf.Tuple{gen.Atom("item"), make([]byte, 2<<20)}) }, `{:error, {:badarg, _}}`},
+			{func(pid gen.PID) { // a sender that ignores the window
+				for range 3 {
+					elixir.Send(pid, etf.Tuple{gen.Atom("item"), make([]byte, 64<<10)})
+				}
+			}, `{:error, {:badarg, _}}`},
+			{func(gen.PID) {
+				service, err := n.Whereis(t.Context(), n.Name(), "imports")
+				require.NoError(t, err)
+				require.NoError(t, n.Exit(gen.PID{}, service, gen.Atom("kill")))
+			}, `{:error, "the service imports has stopped: killed"}`},
+		} {
+			pid := openUpload(elixir, "careless")
+			elixir.Send(pid, `{:item, "some"}`)
+			c.cut(pid)
+			err := <-m.failures
+			require.NotErrorIs(t, err, io.EOF)
+			require.NotErrorIs(t, err, io.ErrUnexpectedEOF)
+			if c.reply == "" {
+				elixir.Call(pid, `:eof`).Exits(`_`)
+			} else {
+				elixir.Call(pid, `:eof`).Returns(c.reply)
 			}
-		}, `{:error, {:badarg, _}}`},
-		{func(gen.PID) {
-			service, err := n.Whereis(t.Context(), n.Name(), "imports")
-			require.NoError(t, err)
-			require.NoError(t, n.Exit(gen.PID{}, service, gen.Atom("kill")))
-		}, `{:error, "the service imports has stopped: killed"}`},
-	} {
-		pid := openUpload(elixir, "careless")
-		elixir.Send(pid, `{:item, "some"}`)
-		c.cut(pid)
-		err := <-m.failures
-		require.NotErrorIs(t, err, io.EOF)
-		require.NotErrorIs(t, err, io.ErrUnexpectedEOF)
-		if c.reply == "" {
-			elixir.Call(pid, `:eof`).Exits(`_`)
-		} else {
-			elixir.Call(pid, `:eof`).Returns(c.reply)
 		}
-	}
+	})
 }
 
 func TestUploadSenderCannotGetFarAheadOfReader(t *testing.T) {
@@ -228,46 +232,47 @@ type closer struct {
 func (c closer) Close() error { return c.close() }
 
 func TestReturnedReaderIsStreamedAndThenClosedOnce(t *testing.T) {
-	t.Parallel()
-	n, elixir := nodetest.Pair(t)
-	closed := make(chan string, 10)
-	data := bytes.Repeat([]byte("0123456789"), 100_000)
-	require.NoError(t, node.ServeMethods(n, "files", node.Methods{
-		"download(name)": func(name string) io.ReadCloser {
-			c := closer{bytes.NewReader(data), func() error { closed <- name; return nil }}
-			switch name {
-			case "unreadable":
-				c.Reader = io.MultiReader(strings.NewReader("some"), iotest.ErrReader(errors.New("bad sector")))
-			case "unclosable":
-				c.close = func() error { closed <- name; return errors.New("exit status 1") }
-			case "idle": // Read blocks until Close is called
-				r, _ := io.Pipe()
-				c.Reader = io.MultiReader(strings.NewReader("some"), r)
-				c.close = func() error { closed <- name; return r.Close() }
-			}
-			return c
-		},
-		"none":   func() io.Reader { return nil },
-		"buffer": func() *bytes.Buffer { return bytes.NewBufferString("text") },
-		"file":   func() (*os.File, error) { return os.Open("missing") },
-	}))
-	var chunks [][]byte
-	elixir.Stream("files", `{:download, "whole"}`).Store(&chunks)
-	require.Equal(t, data, bytes.Join(chunks, nil))
-	require.Equal(t, "whole", <-closed)
-	elixir.Stream("files", `{:download, "part"}`, 1).Returns(`[_]`)
-	require.Equal(t, "part", <-closed)
-	elixir.Stream("files", `{:download, "idle"}`, 1).Returns(`["some"]`)
-	require.Equal(t, "idle", <-closed)
-	elixir.Stream("files", `{:download, "unreadable"}`).Returns(`{:error, "bad sector"}`)
-	require.Equal(t, "unreadable", <-closed)
-	elixir.Stream("files", `{:download, "unclosable"}`).Returns(`{:error, "exit status 1"}`)
-	require.Equal(t, "unclosable", <-closed)
-	elixir.Stream("files", `:none`).Returns(`[]`)
-	elixir.Stream("files", `:buffer`).Returns(`["text"]`)
-	elixir.Stream("files", `:file`).Returns(`{:error, _}`)
-	require.Eventually(t, func() bool { return n.Stats().Services["files"].Running == 0 }, time.Minute, time.Millisecond)
-	require.Empty(t, closed, "a reader is closed only once")
+	synctest.Test(t, func(t *testing.T) {
+		n, elixir := nodetest.Pair(t)
+		closed := make(chan string, 10)
+		data := bytes.Repeat([]byte("0123456789"), 100_000)
+		require.NoError(t, node.ServeMethods(n, "files", node.Methods{
+			"download(name)": func(name string) io.ReadCloser {
+				c := closer{bytes.NewReader(data), func() error { closed <- name; return nil }}
+				switch name {
+				case "unreadable":
+					c.Reader = io.MultiReader(strings.NewReader("some"), iotest.ErrReader(errors.New("bad sector")))
+				case "unclosable":
+					c.close = func() error { closed <- name; return errors.New("exit status 1") }
+				case "idle": // Read blocks until Close is called
+					r, _ := io.Pipe()
+					c.Reader = io.MultiReader(strings.NewReader("some"), r)
+					c.close = func() error { closed <- name; return r.Close() }
+				}
+				return c
+			},
+			"none":   func() io.Reader { return nil },
+			"buffer": func() *bytes.Buffer { return bytes.NewBufferString("text") },
+			"file":   func() (*os.File, error) { return os.Open("missing") },
+		}))
+		var chunks [][]byte
+		elixir.Stream("files", `{:download, "whole"}`).Store(&chunks)
+		require.Equal(t, data, bytes.Join(chunks, nil))
+		require.Equal(t, "whole", <-closed)
+		elixir.Stream("files", `{:download, "part"}`, 1).Returns(`[_]`)
+		require.Equal(t, "part", <-closed)
+		elixir.Stream("files", `{:download, "idle"}`, 1).Returns(`["some"]`)
+		require.Equal(t, "idle", <-closed)
+		elixir.Stream("files", `{:download, "unreadable"}`).Returns(`{:error, "bad sector"}`)
+		require.Equal(t, "unreadable", <-closed)
+		elixir.Stream("files", `{:download, "unclosable"}`).Returns(`{:error, "exit status 1"}`)
+		require.Equal(t, "unclosable", <-closed)
+		elixir.Stream("files", `:none`).Returns(`[]`)
+		elixir.Stream("files", `:buffer`).Returns(`["text"]`)
+		elixir.Stream("files", `:file`).Returns(`{:error, _}`)
+		require.Eventually(t, func() bool { return n.Stats().Services["files"].Running == 0 }, time.Minute, time.Millisecond)
+		require.Empty(t, closed, "a reader is closed only once")
+	})
 }
 
 func TestInvalidStreamSignaturesAreRejected(t *testing.T) {
