@@ -10,6 +10,7 @@ package needs
 import (
 	"net"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 
@@ -75,14 +76,15 @@ func QuickElixir(t TB) {
 
 // IPv6 is for tests that use the address ::1. On hosts without IPv6, such as most containers, these tests are skipped
 // unless GONODE_TEST lists ipv6.
-func IPv6(t TB) {
+func IPv6(t TB) { t.Helper(); probed(t, "ipv6", listen("[::1]:0")) }
+
+// Loopbacks is for tests that use other loopback addresses than 127.0.0.1, which macOS doesn't have.
+func Loopbacks(t TB) { t.Helper(); probed(t, "loopbacks", listen("127.0.0.2:0")) }
+
+// Script is for tests that give a command a terminal with script(1) from util-linux. The one in macOS has other flags.
+func Script(t TB) {
 	t.Helper()
-	ln, err := net.Listen("tcp", "[::1]:0")
-	if err == nil {
-		ln.Close()
-	} else if !Asked("ipv6") {
-		t.Skipf("needs IPv6: %v", err)
-	}
+	probed(t, "script", exec.Command("script", "-qefc", "true", "/dev/null").Run())
 }
 
 // Faketime is for tests that run Erlang nodes with a shifted clock. They need the library that otp.sh installs.
@@ -132,6 +134,22 @@ func need(t TB, name string) {
 	if !Asked(name) {
 		t.Skipf("needs %s: run `make test-all`, or set %s=%s", name, variable, name)
 	}
+}
+
+// probed skips a test if the probe for a requirement has failed, unless GONODE_TEST lists that requirement.
+func probed(t TB, name string, err error) {
+	t.Helper()
+	if err != nil && !Asked(name) {
+		t.Skipf("needs %s: %v", name, err)
+	}
+}
+
+func listen(address string) error {
+	ln, err := net.Listen("tcp", address)
+	if err == nil {
+		ln.Close()
+	}
+	return err
 }
 
 // Asked reports whether GONODE_TEST lists a requirement, such as "kubernetes". It is for TestMain, which has no test to
