@@ -19,8 +19,8 @@ flags=(-parallel=8)
 # vet is left to `make lint`, because its first run checks every module that the tests import.
 run() { $GOTEST -vet=off "$@" || failed=1; }
 
-# The packages with real nodes, the slowest first.
-subjects=(./integration/{protocol,serve,cluster,inspect,run,docs})
+# The packages with real nodes. docs, demo and run mostly wait, so they run beside protocol, which keeps the machine busy.
+subjects=(./integration/{protocol,docs,demo,run,cluster,inspect,serve})
 
 echo "Running the unit tests. The first time, it takes minutes to compile them."
 
@@ -49,7 +49,7 @@ if [ $status = 0 ]; then
   # Disable Go's test cache, because it doesn't track the programs that these tests start. The tests have timeouts, so
   # at most eight run at once. With two packages at a time, one keeps the machine busy while Go links the other, or
   # while the other waits for its last test.
-  GONODE_TEST=$needs run -count=1 -p=2 -parallel=4 "${subjects[@]}" ./integration/demo
+  GONODE_TEST=$needs run -count=1 -p=2 -parallel=4 "${subjects[@]}"
   result="The unit tests, and the quick tests with Erlang/OTP $release, have passed."
 else
   run "${flags[@]}" "${subjects[@]}" # a few of their tests need no Erlang

@@ -123,10 +123,12 @@ func TestFormConnectsPlainErlangNodes(t *testing.T) {
 			t, "the Go node knows that the cluster is complete",
 			func() bool { return g.Discovery().Sources()[0].Form.Clusters == 1 },
 		)
-		time.Sleep(3 * time.Second)
-		before := requests(g)
-		time.Sleep(5 * time.Second)
-		require.Equal(t, before, requests(g))
+		if needs.Asked("long") {
+			time.Sleep(3 * time.Second)
+			before := requests(g)
+			time.Sleep(5 * time.Second)
+			require.Equal(t, before, requests(g))
+		}
 	})
 }
 
