@@ -138,7 +138,7 @@ func (ps *Peers) Conn(name gen.Atom) *Conn {
 }
 
 // Reach returns the connection to a peer. If there is none, Reach starts to connect and returns a Conn that queues
-// signals until it is up. It returns nil if the node is stopping.
+// signals until it is up. It returns nil instead if the node is stopping.
 func (ps *Peers) Reach(name gen.Atom) *Conn {
 	if name == ps.self.Name {
 		return ps.self
@@ -146,10 +146,9 @@ func (ps *Peers) Reach(name gen.Atom) *Conn {
 	var c *Conn
 	ps.update(name, func(p *Peer) {
 		switch {
-		case ps.stopping:
 		case p.up():
 			c = p.conn
-		default:
+		case !ps.stopping:
 			if p.next == nil {
 				p.next = ps.newConn(p)
 			}
