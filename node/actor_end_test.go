@@ -79,6 +79,30 @@ func TestShutdownDoesNotWaitForInit(t *testing.T) {
 	require.NoError(t, shutdown(n))
 }
 
+// essentialApp is an application that stops the node when it ends, and reports whether Stop waited for the shutdown.
+type essentialApp struct {
+	testApp
+	waited chan bool
+}
+
+func (a *essentialApp) Terminate(error) {
+	a.node.Stop()
+	a.waited <- !a.node.IsAlive()
+}
+
+func TestStopInApplicationTerminateDoesNotWaitForItself(t *testing.T) {
+	n := start(t, "a@127.0.0.1", freeport.Get())
+	app := &essentialApp{testApp{members: []gen.ApplicationMemberSpec{{Name: "member", Factory: hooked(nil, nil)}}}, make(chan bool, 1)}
+	name, err := n.Runtime().ApplicationLoad(app)
+	require.NoError(t, err)
+	require.NoError(t, n.Runtime().ApplicationStart(name, gen.ApplicationOptions{}))
+	member, err := n.Runtime().ProcessPID("member")
+	require.NoError(t, err)
+	require.NoError(t, n.Runtime().SendExit(member, gen.TerminateReasonShutdown))
+	receive(t, n.Done())
+	require.False(t, receive(t, app.waited))
+}
+
 type testPool struct {
 	act.Pool
 	worker gen.ProcessFactory

@@ -134,7 +134,7 @@ func shutDownUnderLoad(t *testing.T, random *rand.Rand) {
 					j.err = clients[kind](p, js.add(j))
 					j.returned = time.Now()
 					time.Sleep(time.Millisecond + upTo(r, 50))
-					p.Close()
+					time.AfterFunc(upTo(r, 300), p.Close) // its monitors and links overlap with later ones
 				}
 			})
 		}
@@ -190,6 +190,32 @@ func TestDrainWaitsForWorkThatACallHasPassedOn(t *testing.T) {
 	})
 }
 
+func TestDrainDoesNotWaitForLaterLocalStream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _, _ := servePrices(t)
+		require.NoError(t, n.Drain(t.Context()))
+		require.NoError(t, n.Call(t.Context(), gen.Atom("prices"), gen.Atom("wait"), etf.OK(new(gen.PID))))
+		began := time.Now()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		require.NoError(t, n.Drain(ctx))
+		require.Less(t, time.Since(began), time.Second)
+	})
+}
+
+// A caller can't tell whether a call has run if the connection closes instead.
+func TestShutdownRefusesCallsThatAreInFlight(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, elixir, _ := servePrices(t)
+		elixir.Delay(10 * time.Millisecond)
+		watcher := elixir.Monitor("prices")
+		go n.Shutdown(t.Context()) // the test's cleanup waits for it
+		watcher.Await()
+		elixir.Call("prices", `:short`).Exits(`:noproc`)
+		<-n.Done()
+	})
+}
+
 func TestInterruptedDrainNamesWhatItWaitedFor(t *testing.T) {
 	for want, begin := range map[string]func(*nodetest.Peer){
 		`calls="slow: 2"`:     func(p *nodetest.Peer) { p.Async("slow", `:wait`); p.Async("slow", `:wait`) },
@@ -230,6 +256,31 @@ func (s *saver) Terminate(error) { s.save(s) }
 // startSaver avoids Ergo's Spawn, whose timers must not be used in testing/synctest bubbles.
 func startSaver(t *testing.T, n *node.Node, save func(*saver)) {
 	require.NoError(t, n.Runtime().(*ergo.Runtime).KeepServer("saver", func() gen.ProcessBehavior { return &saver{save: save} }))
+}
+
+func TestTerminateCanUseConnectionsDuringShutdown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, elixir := nodetest.Pair(t)
+		box, err := elixir.Node.Mailbox("")
+		require.NoError(t, err)
+		startSaver(t, n, func(s *saver) {
+			s.Node().Stop() // must not wait for this method
+			time.Sleep(3 * time.Second)
+			_, err := n.Ping(t.Context(), elixir.Name())
+			assert.NoError(t, err)
+			assert.NoError(t, s.Send(box.PID(), gen.Atom("saved")))
+		})
+		monitor := elixir.Monitor("saver")
+		began := time.Now()
+		require.NoError(t, n.Shutdown(t.Context()))
+		require.WithinRange(t, time.Now(), began.Add(3*time.Second), began.Add(4*time.Second))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		m, err := box.Receive(ctx)
+		require.NoError(t, err)
+		require.Equal(t, gen.Atom("saved"), m.Body)
+		require.NotContains(t, monitor.Await().String(), "noconnection")
+	})
 }
 
 func TestHangingTerminateOnlyCausesWarning(t *testing.T) {

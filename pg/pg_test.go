@@ -211,6 +211,14 @@ func TestBusyScopeRequestsMembersAgainAfterReconnect(t *testing.T) {
 	discovered()
 }
 
+// A call without a reply would delay the node's shutdown.
+func TestScopeAnswersUnknownCalls(t *testing.T) {
+	n := nodetest.Start(t)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	require.ErrorContains(t, n.Call(ctx, open(t, n, "pg").box.PID(), gen.Atom("unknown"), etf.OK(nil)), "badarg")
+}
+
 // TestDrainingNodeLeavesItsGroupsFirst checks that a draining node leaves its groups first, and still serves callers that
 // found it earlier.
 func TestDrainingNodeLeavesItsGroupsFirst(t *testing.T) {
