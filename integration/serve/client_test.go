@@ -14,6 +14,7 @@ import (
 	"gonode/integration/beam"
 	"gonode/integration/harness"
 	"gonode/integration/needs"
+	"gonode/internal/elixir"
 	"gonode/node"
 	"gonode/node/nodetest"
 )
@@ -26,6 +27,15 @@ const compiles = `compile = fn files ->
   %{compile_warnings: [], runtime_warnings: []} = diagnostics
 end
 `
+
+// oddModule adds the library to the module that the generator's own test expects, and returns the path of the result.
+func oddModule(t *testing.T) string {
+	t.Helper()
+	source := harness.ReadFile(t, "internal/format/client/testdata/odd.ex") + "\n" + elixir.Copy("MyShop.Odd", "Download", "Upload", "Transport")
+	path := filepath.Join(t.TempDir(), "odd.ex")
+	require.NoError(t, os.WriteFile(path, []byte(source), 0o600))
+	return path
+}
 
 // TestGeneratedModules checks that the modules written by gonode client compile without warnings, and that mix format
 // doesn't change them. With -update, it rewrites the example's module.
@@ -42,7 +52,7 @@ func TestGeneratedModules(t *testing.T) {
 		require.Equal(t, harness.ReadFile(t, "examples/stock/stock.ex"), client.Stdout.String())
 
 		check, _ := c.Script(compiles + `
-files = ["../../examples/stock/stock.ex", "../../internal/format/client/testdata/odd.ex"]
+files = ["../../examples/stock/stock.ex", "` + oddModule(t) + `"]
 for file <- files do
   source = File.read!(file)
   ^source = IO.iodata_to_binary([Code.format_string!(source), "\n"])
@@ -63,8 +73,7 @@ func TestGeneratedModuleCompilesOnNewestOTP(t *testing.T) {
 		require.NoError(t, err)
 		elixirc := filepath.Join(filepath.Dir(erlang), "elixir/root/usr/lib/elixir/bin/elixirc")
 		compiler := c.Shell(fmt.Sprintf(
-			"PATH=%s:$PATH exec %s --warnings-as-errors -o %s ../../internal/format/client/testdata/odd.ex",
-			erlang, elixirc, t.TempDir(),
+			"PATH=%s:$PATH exec %s --warnings-as-errors -o %s %s", erlang, elixirc, t.TempDir(), oddModule(t),
 		))
 		compiler.Exits(0)
 	})

@@ -3,12 +3,14 @@ package client
 import (
 	"flag"
 	"os"
+	"strings"
 	"testing"
 
 	"ergo.services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
 	"gonode/etf"
+	"gonode/internal/elixir"
 	"gonode/internal/format/contract"
 )
 
@@ -87,12 +89,14 @@ func odd() *contract.Service {
 	}
 }
 
-// TestModule compares generated code with testdata/odd.ex. TestGeneratedModules in gonode/integration compiles that file and
-// formats it with Elixir.
+// TestModule compares generated code with testdata/odd.ex, which leaves out the copy of the library at the end.
+// TestGeneratedModules in gonode/integration compiles both, and formats them with Elixir.
 func TestModule(t *testing.T) {
 	o := Options{Module: "MyShop.Odd", Node: "go1@127.0.0.1", Command: "gonode client odd@go1@127.0.0.1 --module MyShop.Odd"}
 	source, err := Module(odd(), o)
 	require.NoError(t, err)
+	source, hasLibrary := strings.CutSuffix(source, "\n"+elixir.Copy(o.Module, "Download", "Upload", "Transport"))
+	require.True(t, hasLibrary, "the module doesn't end with the library")
 	if *update {
 		require.NoError(t, os.WriteFile("testdata/odd.ex", []byte(source), 0o666))
 	}
