@@ -67,10 +67,13 @@ defmodule Mix.Gonode.Generator do
 
   defp source!({:ok, %{source: source}}, _client), do: source
 
-  defp source!({:error, "there is no service" <> _ = reason}, %{program: %{dir: dir}} = client) do
-    raise "#{dir}: #{reason}\nIf you have renamed the service, run: " <>
-            "mix gonode.gen NEW_NAME --child #{dir} --module #{inspect(client.module)}"
-  end
+  defp source!({:error, reason}, %{module: module, program: %{dir: dir}}) do
+    remedy =
+      if reason =~ "there is no service" do
+        "\nIf you have renamed the service, run: " <>
+          "mix gonode.gen NEW_NAME --child #{dir} --module #{inspect(module)}"
+      end
 
-  defp source!({:error, reason}, client), do: raise("#{client.program.dir}: #{reason}")
+    raise "#{dir}: #{reason}#{remedy}"
+  end
 end
