@@ -38,38 +38,6 @@ func hooked(init func() error, terminate func()) gen.ProcessFactory {
 	return func() gen.ProcessBehavior { return &hookedActor{init: init, terminate: terminate} }
 }
 
-func TestShutdownStopsActorsThatAreSpawnedMeanwhile(t *testing.T) {
-	n := start(t, "a@127.0.0.1", freeport.Get())
-	busy := make(chan struct{})
-	var spawned, ended atomic.Int64
-	try := func() error {
-		_, err := n.Runtime().Spawn(hooked(nil, func() { ended.Add(1) }), gen.ProcessOptions{})
-		if err == nil {
-			spawned.Add(1)
-		}
-		return err
-	}
-	box := mailbox(t, n, "")
-	run(t, n, func(*taskActor) error {
-		close(busy)
-		_, _ = box.Receive(testContext(t)) // returns when the shutdown closes the mailbox
-		return try()
-	})
-	refused := make(chan error, 1)
-	spawn(t, n, hooked(nil, func() {
-		err := try()
-		for ; err == nil; err = try() {
-			time.Sleep(time.Millisecond)
-		}
-		refused <- err
-	}))
-	receive(t, busy)
-	require.NoError(t, shutdown(n))
-	require.ErrorIs(t, receive(t, refused), gen.ErrNodeTerminated)
-	require.Positive(t, spawned.Load())
-	require.Equal(t, spawned.Load(), ended.Load())
-}
-
 func TestShutdownDoesNotWaitForInit(t *testing.T) {
 	n := start(t, "a@127.0.0.1", freeport.Get())
 	begun := make(chan struct{})
@@ -112,6 +80,18 @@ func (p *testPool) Init(...any) (act.PoolOptions, error) {
 	return act.PoolOptions{PoolSize: 1, WorkerFactory: p.worker}, nil
 }
 
+// heldWorker is a worker that doesn't run until its pool has started. Ergo's pool inspects its first worker, which is a
+// data race if that worker is running.
+type heldWorker struct {
+	responder
+	poolStarted chan struct{}
+}
+
+func (w *heldWorker) ProcessRun() error {
+	<-w.poolStarted
+	return w.responder.ProcessRun()
+}
+
 func TestCallFailsIfPoolWorkerEndsAbnormally(t *testing.T) {
 	a, b := twoNodes(t)
 	callers := map[string]func(pool gen.PID) error{
@@ -150,7 +130,10 @@ func TestCallFailsIfPoolWorkerEndsAbnormally(t *testing.T) {
 		"shutdown": {handOn(gen.TerminateReasonShutdown), ""},
 	} {
 		for caller, call := range callers {
-			pool := spawn(t, a, func() gen.ProcessBehavior { return &testPool{worker: respondWith(test.handle)} })
+			started := make(chan struct{})
+			worker := func() gen.ProcessBehavior { return &heldWorker{responder{handle: test.handle}, started} }
+			pool := spawn(t, a, func() gen.ProcessBehavior { return &testPool{worker: worker} })
+			close(started)
 			for range 2 { // the second call goes to a new worker
 				if err := call(pool); test.want == "" {
 					require.NoError(t, err, "%s, called by %s", name, caller)

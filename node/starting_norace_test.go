@@ -1,14 +1,17 @@
 //go:build !race
 
-// This file is excluded from race builds, because the test deliberately triggers a data race in Ergo.
+// This file is excluded from race builds, because the tests deliberately trigger data races in Ergo.
 
 package node
 
 import (
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"ergo.services/ergo/act"
 	"ergo.services/ergo/gen"
+	"github.com/stretchr/testify/require"
 
 	"gonode/internal/testkit/freeport"
 )
@@ -41,4 +44,37 @@ func TestSignalsToStartingProcessDoNotCrashNode(t *testing.T) {
 		default:
 		}
 	}
+}
+
+// Ergo has a data race between spawning a process and sending it an exit signal.
+func TestShutdownStopsActorsThatAreSpawnedMeanwhile(t *testing.T) {
+	n := start(t, "a@127.0.0.1", freeport.Get())
+	busy := make(chan struct{})
+	var spawned, ended atomic.Int64
+	try := func() error {
+		_, err := n.Runtime().Spawn(hooked(nil, func() { ended.Add(1) }), gen.ProcessOptions{})
+		if err == nil {
+			spawned.Add(1)
+		}
+		return err
+	}
+	box := mailbox(t, n, "")
+	run(t, n, func(*taskActor) error {
+		close(busy)
+		_, _ = box.Receive(testContext(t)) // returns when the shutdown closes the mailbox
+		return try()
+	})
+	refused := make(chan error, 1)
+	spawn(t, n, hooked(nil, func() {
+		err := try()
+		for ; err == nil; err = try() {
+			time.Sleep(time.Millisecond)
+		}
+		refused <- err
+	}))
+	receive(t, busy)
+	require.NoError(t, shutdown(n))
+	require.ErrorIs(t, receive(t, refused), gen.ErrNodeTerminated)
+	require.Positive(t, spawned.Load())
+	require.Equal(t, spawned.Load(), ended.Load())
 }

@@ -40,7 +40,7 @@ type Runtime struct {
 	behaviors sync.Map                  // the *behavior of each actor by pid, from its Init until its Terminate has returned
 	member    startingMember
 	pooled    pooledCalls
-	naming    sync.Mutex // see spawnNamed
+	naming    namedSpawns
 
 	keepAlive atomic.Bool   // the exitWatcher ignores the shutdown; see StopActors
 	noActors  atomic.Bool   // the actors have exited, and no new ones may start

@@ -79,8 +79,8 @@ func (r *Runtime) Spawn(factory gen.ProcessFactory, options gen.ProcessOptions, 
 
 // SpawnRegister implements gen.Node.
 func (r *Runtime) SpawnRegister(name gen.Atom, factory gen.ProcessFactory, options gen.ProcessOptions, args ...any) (gen.PID, error) {
-	return r.spawnNamed(name, r.wrap(factory, nil), func(f gen.ProcessFactory) (gen.PID, error) {
-		return r.Node.SpawnRegister(name, f, options, args...)
+	return r.spawnNamed(name, func() (gen.PID, error) {
+		return r.Node.SpawnRegister(name, r.wrap(factory, nil), options, args...)
 	})
 }
 
@@ -104,8 +104,8 @@ func (p *actorProcess) Spawn(factory gen.ProcessFactory, options gen.ProcessOpti
 func (p *actorProcess) SpawnRegister(name gen.Atom, factory gen.ProcessFactory, options gen.ProcessOptions, args ...any) (gen.PID, error) {
 	adopted := make(chan struct{})
 	defer close(adopted)
-	return p.runtime.spawnNamed(name, p.runtime.wrap(factory, adopted), func(f gen.ProcessFactory) (gen.PID, error) {
-		return p.Process.SpawnRegister(name, f, options, args...)
+	return p.runtime.spawnNamed(name, func() (gen.PID, error) {
+		return p.Process.SpawnRegister(name, p.runtime.wrap(factory, adopted), options, args...)
 	})
 }
 
