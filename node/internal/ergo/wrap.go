@@ -23,6 +23,7 @@ type behavior struct {
 	pid, parent gen.PID     // zero if the actor was refused
 	late        bool        // the actor was spawned during the shutdown
 	started     atomic.Bool // Init has succeeded
+	ran         atomic.Bool // Ergo has finished spawning the actor
 
 	// If adopted is not nil, the actor handles no messages until the channel is closed. Ergo runs a process before
 	// linking it to its parent or adding it to its application, so an early exit would go unnoticed.
@@ -56,11 +57,25 @@ func (b *behavior) ProcessInit(p gen.Process, args ...any) error {
 }
 
 func (b *behavior) ProcessRun() error {
+	b.ran.Store(true)
 	if b.adopted != nil {
 		<-b.adopted
 		b.adopted = nil
 	}
-	return b.ProcessBehavior.ProcessRun()
+	err := b.ProcessBehavior.ProcessRun()
+	if err != nil {
+		b.awaitParent()
+	}
+	return err
+}
+
+// awaitParent delays an exit while the parent is still being spawned, because Ergo has a data race if it signals such a
+// process. The wait is short, since the parent's Init may be waiting for this exit.
+func (b *behavior) awaitParent() {
+	parent, ok := b.runtime.behaviors.Load(b.parent)
+	for i := 0; ok && i < 100 && !parent.(*behavior).ran.Load(); i++ {
+		time.Sleep(time.Millisecond)
+	}
 }
 
 func (b *behavior) ProcessTerminate(reason error) {
