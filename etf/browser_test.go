@@ -162,7 +162,7 @@ type (
 		Alive, Impostor bool
 	}
 	lockedPlayer struct {
-		mu sync.Mutex
+		sync.Mutex
 		player
 	}
 	game struct {
