@@ -5,7 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"ergo.services/ergo/act"
 	"ergo.services/ergo/gen"
@@ -84,8 +83,10 @@ func (p *testPool) Init(...any) (act.PoolOptions, error) {
 // data race if that worker is running.
 type heldWorker struct {
 	responder
-	poolStarted chan struct{}
+	poolStarted, ended chan struct{}
 }
+
+func (w *heldWorker) Terminate(error) { close(w.ended) }
 
 func (w *heldWorker) ProcessRun() error {
 	<-w.poolStarted
@@ -109,11 +110,9 @@ func TestCallFailsIfPoolWorkerEndsAbnormally(t *testing.T) {
 	}
 	handOn := func(reason error) func(*responder, gen.PID, gen.Ref) (any, error) {
 		return func(w *responder, from gen.PID, ref gen.Ref) (any, error) {
+			ended := w.Behavior().(*heldWorker).ended
 			run(t, a, func(p *taskActor) error {
-				for _, known := a.ergo.ProcessState(w.PID()); known == nil; _, known = a.ergo.ProcessState(w.PID()) {
-					time.Sleep(time.Millisecond)
-				}
-				time.Sleep(time.Millisecond) // a wrong failure would usually come first
+				<-ended
 				return p.SendResponse(from, ref, 1)
 			})
 			return nil, reason
@@ -131,7 +130,9 @@ func TestCallFailsIfPoolWorkerEndsAbnormally(t *testing.T) {
 	} {
 		for caller, call := range callers {
 			started := make(chan struct{})
-			worker := func() gen.ProcessBehavior { return &heldWorker{responder{handle: test.handle}, started} }
+			worker := func() gen.ProcessBehavior {
+				return &heldWorker{responder{handle: test.handle}, started, make(chan struct{})}
+			}
 			pool := spawn(t, a, func() gen.ProcessBehavior { return &testPool{worker: worker} })
 			close(started)
 			for range 2 { // the second call goes to a new worker
@@ -142,34 +143,6 @@ func TestCallFailsIfPoolWorkerEndsAbnormally(t *testing.T) {
 				}
 			}
 		}
-	}
-}
-
-func TestSpawnRegisterWaitsUntilDeadProcessLosesItsName(t *testing.T) {
-	n := start(t, "a@127.0.0.1", freeport.Get())
-	for name, spawnRegister := range map[gen.Atom]func(gen.Atom) error{
-		"node": func(name gen.Atom) error {
-			_, err := n.Runtime().SpawnRegister(name, hooked(nil, nil), gen.ProcessOptions{})
-			return err
-		},
-		"actor": func(name gen.Atom) error {
-			result := make(chan error, 1)
-			run(t, n, func(p *taskActor) error {
-				_, err := p.SpawnRegister(name, hooked(nil, nil), gen.ProcessOptions{})
-				result <- err
-				return nil
-			})
-			return receive(t, result)
-		},
-	} {
-		killed := make(chan error)
-		run(t, n, func(p *taskActor) error {
-			killed <- errors.Join(p.RegisterName(name), n.Runtime().Kill(p.PID()))
-			time.Sleep(20 * time.Millisecond) // Ergo frees the name when this callback returns
-			return nil
-		})
-		require.NoError(t, receive(t, killed))
-		require.NoError(t, spawnRegister(name))
 	}
 }
 

@@ -104,71 +104,71 @@ func (js *jobs) serve(t *testing.T, n *node.Node, elixir *nodetest.Peer, workers
 
 func TestShutdownFinishesAcceptedWorkAndWaitsForNothingElse(t *testing.T) {
 	for seed := range uint64(25) {
-		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { shutDownUnderLoad(t, rand.New(rand.NewPCG(seed, 0))) })
-		})
+		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) { shutDownUnderLoad(t, rand.New(rand.NewPCG(seed, 0))) })
 	}
 }
 
 func shutDownUnderLoad(t *testing.T, random *rand.Rand) {
-	upTo := func(r *rand.Rand, ms int) time.Duration { return time.Duration(r.IntN(ms+1)) * time.Millisecond }
-	var log strings.Builder
-	n, elixir := nodetest.Pair(t, warningsTo(&log), func(c *node.Config) { c.DrainTime = time.Minute })
-	delay := upTo(random, 10)
-	elixir.Delay(delay)
-	var js jobs
-	workers := 2 + 6*random.IntN(2)
-	clients := js.serve(t, n, elixir, workers)
-	var running sync.WaitGroup
-	for _, kind := range []string{"call", "cast", "local", "rpc", "stream", "subscribe", "ping", "link", "monitor"} {
-		for range random.IntN(3) {
-			r := rand.New(rand.NewPCG(random.Uint64(), 0))
-			running.Go(func() { // exits when n has stopped
-				for n.Runtime().IsAlive() {
-					p, err := elixir.Node.Mailbox("")
-					assert.NoError(t, err)
-					j := &job{kind: kind, duration: upTo(r, 60), sent: time.Now()}
-					if kind != "cast" && workers > 2 && r.IntN(4) == 0 {
-						j.duration *= 30 // outlasts the fixed waits of a shutdown
+	synctest.Test(t, func(t *testing.T) {
+		upTo := func(r *rand.Rand, ms int) time.Duration { return time.Duration(r.IntN(ms+1)) * time.Millisecond }
+		var log strings.Builder
+		n, elixir := nodetest.Pair(t, warningsTo(&log), func(c *node.Config) { c.DrainTime = time.Minute })
+		delay := upTo(random, 10)
+		elixir.Delay(delay)
+		var js jobs
+		workers := 2 + 6*random.IntN(2)
+		clients := js.serve(t, n, elixir, workers)
+		var running sync.WaitGroup
+		for _, kind := range []string{"call", "cast", "local", "rpc", "stream", "subscribe", "ping", "link", "monitor"} {
+			for range random.IntN(3) {
+				r := rand.New(rand.NewPCG(random.Uint64(), 0))
+				running.Go(func() { // exits when n has stopped
+					for n.Runtime().IsAlive() {
+						p, err := elixir.Node.Mailbox("")
+						assert.NoError(t, err)
+						j := &job{kind: kind, duration: upTo(r, 60), sent: time.Now()}
+						if kind != "cast" && workers > 2 && r.IntN(4) == 0 {
+							j.duration *= 30 // outlasts the fixed waits of a shutdown
+						}
+						j.err = clients[kind](p, js.add(j))
+						j.returned = time.Now()
+						time.Sleep(time.Millisecond + upTo(r, 50))
+						time.AfterFunc(upTo(r, 300), p.Close) // its monitors and links overlap with later ones
 					}
-					j.err = clients[kind](p, js.add(j))
-					j.returned = time.Now()
-					time.Sleep(time.Millisecond + upTo(r, 50))
-					time.AfterFunc(upTo(r, 300), p.Close) // its monitors and links overlap with later ones
-				}
-			})
+				})
+			}
 		}
-	}
 
-	time.Sleep(upTo(random, []int{0, 20, 800}[random.IntN(3)]))
-	began := time.Now()
-	require.NoError(t, n.Drain(t.Context()))
-	pause := upTo(random, 700*random.IntN(2)) // a program calls Options.Stop here
-	time.Sleep(pause)
-	leaving := time.Now()
-	require.NoError(t, n.Shutdown(t.Context()))
-	stopped := time.Now()
-	running.Wait()
+		time.Sleep(upTo(random, []int{0, 20, 800}[random.IntN(3)]))
+		began := time.Now()
+		require.NoError(t, n.Drain(t.Context()))
+		pause := upTo(random, 700*random.IntN(2)) // a program calls Options.Stop here
+		time.Sleep(pause)
+		leaving := time.Now()
+		require.NoError(t, n.Shutdown(t.Context()))
+		stopped := time.Now()
+		running.Wait()
 
-	lastWork := began
-	for _, j := range js.all {
-		what := fmt.Sprintf("%s, sent %v after the drain began", j.kind, j.sent.Sub(began))
-		finished, early := j.finished.Load(), j.sent.Add(delay).Before(began)
-		switch j.kind {
-		case "call", "rpc", "stream":
-			require.Equal(t, j.started.Load(), j.err == nil, "%s: it must succeed or not run: %v", what, j.err)
-			fallthrough
-		case "cast", "local":
-			require.True(t, !early || finished != nil, "%s: it was lost", what)
-		case "subscribe", "ping":
-			require.True(t, j.err == nil || !j.sent.Add(delay).Before(leaving), "%s: %v", what, j.err)
+		lastWork := began
+		for _, j := range js.all {
+			what := fmt.Sprintf("%s, sent %v after the drain began", j.kind, j.sent.Sub(began))
+			finished, early := j.finished.Load(), j.sent.Add(delay).Before(began)
+			switch j.kind {
+			case "call", "rpc", "stream":
+				require.Equal(t, j.started.Load(), j.err == nil, "%s: it must succeed or not run: %v", what, j.err)
+				fallthrough
+			case "cast", "local":
+				require.True(t, !early || finished != nil, "%s: it was lost", what)
+			case "subscribe", "ping":
+				require.True(t, j.err == nil || !j.sent.Add(delay).Before(leaving), "%s: %v", what, j.err)
+			}
+			if finished != nil && !j.sent.After(began) && finished.After(lastWork) {
+				lastWork = *finished
+			}
 		}
-		if finished != nil && !j.sent.After(began) && finished.After(lastWork) {
-			lastWork = *finished
-		}
-	}
-	require.Less(t, stopped.Sub(lastWork)-pause, time.Second)
-	require.NotContains(t, log.String(), "interrupted")
+		require.Less(t, stopped.Sub(lastWork)-pause, time.Second)
+		require.NotContains(t, log.String(), "interrupted")
+	})
 }
 
 func TestDrainWaitsForWorkThatACallHasPassedOn(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 
 	"ergo.services/ergo/act"
 	"ergo.services/ergo/gen"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"gonode/internal/testkit/freeport"
@@ -66,10 +67,8 @@ func TestShutdownStopsActorsThatAreSpawnedMeanwhile(t *testing.T) {
 	})
 	refused := make(chan error, 1)
 	spawn(t, n, hooked(nil, func() {
-		err := try()
-		for ; err == nil; err = try() {
-			time.Sleep(time.Millisecond)
-		}
+		var err error
+		assert.Eventually(t, func() bool { err = try(); return err != nil }, patience, time.Millisecond)
 		refused <- err
 	}))
 	receive(t, busy)
