@@ -45,8 +45,9 @@ type Encoder struct {
 	// Fields with the tag json:"-" are omitted, and a json.RawMessage is encoded as the value that it contains. If a
 	// type has a MarshalJSON method, the fields that the method leaves out are omitted, and the values that it masks or
 	// obfuscates are replaced by its output. A number or time that the method merely writes in another format, such as
-	// the name of an enum, is encoded as usual. A field that the method renames is omitted too if the Encoder can't try the
-	// method on a modified copy, as in a struct with a lock or in the elements of a slice.
+	// the name of an enum, is encoded as usual. A field that the method renames or moves is omitted too if the Encoder
+	// can't try the method on a modified copy: in a struct with a lock, in the elements of a slice or map, and in the
+	// result of MarshalETF.
 	ForJSON bool
 	// SpliceFrom is the size in bytes at or above which a string is not copied to the output. Such strings are added
 	// to Spliced instead, and the caller must insert them. If zero, all strings are copied.
