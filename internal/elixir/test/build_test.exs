@@ -10,7 +10,7 @@ defmodule Gonode.BuildTest do
   @prebuilt "priv/native/stock"
 
   defmodule Project do
-    def project, do: [app: :shop, version: "0.1.0", deps: [{:gonode, path: "gonode"}]]
+    def project, do: [app: :shop, version: "0.1.0", deps: [{:gonode, path: "stub"}]]
   end
 
   setup do
@@ -40,14 +40,14 @@ defmodule Gonode.BuildTest do
       File.rm_rf!(dir)
     end)
 
-    write("gonode/go.mod", "module gonode\ngo 1.26\n")
-    write("gonode/node.go", "package gonode\n")
+    write("stub/go.mod", "module gonode\ngo 1.26\n")
+    write("stub/node.go", "package gonode\n")
 
     write(@go_mod, """
     module stock
     go 1.26
     require gonode v0.0.0
-    replace gonode => ../../gonode
+    replace gonode => ../../stub
     """)
 
     write(@main, ~s/package main\nimport _ "gonode"\nfunc main() {}\n/)
@@ -100,7 +100,7 @@ defmodule Gonode.BuildTest do
     build = build()
 
     for {files, expected} <- [
-          {~w(new.go new.s pages/b pages/de/b all/.b b.txt ../../gonode/new.go), true},
+          {~w(new.go new.s pages/b pages/de/b all/.b b.txt ../../stub/new.go), true},
           {~w(stock README.md a_test.go .#main.go _old.go pages/.b unused/a.go), false}
         ],
         file <- files do
@@ -148,8 +148,8 @@ defmodule Gonode.BuildTest do
     write("library/library.go", "package library\n")
     replace = "replace example.org/library => #{inspect(Path.expand("library"))}\n"
     write(@go_mod, replace, [:append])
-    write("gonode/go.mod", "require example.org/library v1.0.0\n", [:append])
-    write("gonode/node.go", ~s(import _ "example.org/library"\n), [:append])
+    write("stub/go.mod", "require example.org/library v1.0.0\n", [:append])
+    write("stub/node.go", ~s(import _ "example.org/library"\n), [:append])
     build()
     assert notice() =~ "go mod tidy in native/stock"
 
@@ -160,12 +160,12 @@ defmodule Gonode.BuildTest do
   test "a program that is built needs no Go until it changes" do
     Mix.env(:prod)
     System.put_env("CGO_ENABLED", "0")
-    build(&%{Workspace.setup(&1) | pinned: [Path.expand("gonode")]})
+    build(&%{Workspace.setup(&1) | pinned: [Path.expand("stub")]})
     remove_go()
     System.delete_env("CGO_ENABLED")
     refute Build.recompile?(build())
 
-    for file <- [@main, "gonode/node.go", executable()] do
+    for file <- [@main, "stub/node.go", executable()] do
       text = File.read!(file)
       write(file, "changed")
       assert_raise RuntimeError, ~r/go is not in the PATH/, &build/0
