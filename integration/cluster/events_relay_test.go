@@ -105,7 +105,7 @@ func (r *relayPair) run(words []string) (string, error) {
 	case "crash":
 		r.server.Close()
 		r.crashed = true
-		harness.Eventually(r.t, "the server has exited", func() bool { _, err := r.g.Runtime().ProcessInfo(r.server.PID()); return err != nil })
+		harness.Eventually(r.t, "the server has exited", func() bool { _, err := r.g.Runtime().ProcessState(r.server.PID()); return err != nil })
 	case "down":
 		if r.impatient { // other nodes that connect must not prolong the wait
 			r.eval("timer:send_interval(10, %s, {nodeup, other@host, []})", r.literal(r.relay))

@@ -28,7 +28,7 @@ func TestNormalOperationLogsNoWarning(t *testing.T) {
 			{flags: "--strategy local-epmd -O interval=200ms"},
 			{flags: "--strategy local-epmd -O interval=200ms --form"},
 			{
-				flags: fmt.Sprintf("--strategy gossip -O interfaces=127.0.0.1 -O interval=1s -O port=%d", port),
+				flags: fmt.Sprintf("--strategy gossip -O interfaces=127.0.0.1 -O interval=3s -O port=%d", port),
 				started: func(b *beam.Node) {
 					harness.Eval(t, b, "ok", "gonode_gossip:start(#{port => %d, interface => {127, 0, 0, 1}, interval => 200})", port)
 				},
