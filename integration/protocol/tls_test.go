@@ -206,7 +206,7 @@ func TestTLSNodeAcceptsListedPlaintextNodes(t *testing.T) {
 		}
 		harness.Eval(t, stranger, "pang", "net_adm:ping('%s')", g.Name())
 		harness.Eventually(t, "the Go node logs why", func() bool {
-			return strings.Contains(log.String(), "handshake with stranger@127.0.0.1: admit peer: only one node uses TLS")
+			return strings.Contains(log.String(), `peer=stranger@127.0.0.1 error="only one node uses TLS`)
 		})
 	})
 }
