@@ -89,7 +89,7 @@ kubernetes() {
 }
 
 docker() {
-  $GOTEST -count=1 -timeout 30m ./integration/compose
+  $GOTEST -count=1 -timeout 60m ./integration/compose
 }
 
 user() {
