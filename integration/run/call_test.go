@@ -1,8 +1,8 @@
 package run
 
 import (
-	"syscall"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
