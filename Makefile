@@ -47,7 +47,7 @@ test: ## Run the unit tests, and the quick tests with real nodes of one Erlang r
 test-ci: ## Run the unit and integration tests with the race detector, and with four Erlang releases where the release matters
 	@GO="$(GO)" GOTEST="$(GOTEST)" integration/test-all.sh race erlang
 
-test-all: ## Run all tests, with every Erlang release, Kubernetes, Docker, Wine, qemu and fuzzing; about an hour
+test-all: ## Run all tests, with every Erlang release, Kubernetes, Docker, Wine, qemu and fuzzing; more than an hour
 	@GO="$(GO)" GOTEST="$(GOTEST)" integration/test-all.sh
 
 MINUTES ?= 60
