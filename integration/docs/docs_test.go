@@ -46,6 +46,7 @@ var testedElsewhere = map[string]string{
 	"docs/mix.md":                            "TestMixExample and TestCommandsInMixDocWork in integration/run",
 	"docs/tls.md erlang Setup":               "TestTLSGuide",
 	"docs/tls.md sh Setup":                   "TestTLSGuide",
+	"docs/upgrading.md sh":                   "integration/release",
 }
 
 // notRun lists the commands that this test can't run. Each key is a command prefix, and its value is the reason.
