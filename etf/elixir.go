@@ -87,17 +87,29 @@ func (m Map) atomKey(key gen.Atom) any {
 	return nil
 }
 
-// timeForm selects the Elixir struct that a time.Time is encoded as.
+// timeForm selects the term that a time.Time is encoded as.
 type timeForm struct {
-	module gen.Atom
-	digits int // number of fractional digits in the seconds
+	module  gen.Atom
+	digits  int  // number of fractional digits in the seconds
+	isTuple bool // use the tuple of Erlang's calendar module that corresponds to the Elixir struct
 }
 
-var dateTimeForm = timeForm{moduleDateTime, 6}
+var dateTimeForm = timeForm{module: moduleDateTime, digits: 6}
+
+func (f timeForm) spec() TypeSpec {
+	triple := typeOf("tuple", typeOf("integer"), typeOf("integer"), typeOf("integer"))
+	switch {
+	case !f.isTuple:
+		return typeOf(strings.TrimPrefix(string(f.module), "Elixir.") + ".t")
+	case f.module == moduleDate, f.module == moduleTime:
+		return triple
+	}
+	return typeOf("tuple", triple, triple)
+}
 
 func (f timeForm) convert(v reflect.Value) (any, error) { return f.encode(v.Interface().(time.Time)) }
 
-// encode returns t as an Elixir struct, or nil if t is zero.
+// encode returns t as an Elixir struct or a calendar tuple, or nil if t is zero.
 func (f timeForm) encode(t time.Time) (any, error) {
 	if t.IsZero() {
 		return nil, nil
@@ -107,6 +119,9 @@ func (f timeForm) encode(t time.Time) (any, error) {
 	}
 	if y := t.Year(); y < -9999 || y > 9999 { // see Calendar.ISO
 		return nil, valueErrorf("the year %d is not between -9999 and 9999", y)
+	}
+	if f.isTuple {
+		return f.tuple(t), nil
 	}
 	unit := int(math.Pow10(9 - f.digits))
 	kind, day := elixirKind{f.module, moduleISO}, elixirDay{t.Year(), int(t.Month()), t.Day()}
@@ -128,6 +143,17 @@ func (f timeForm) encode(t time.Time) (any, error) {
 		TimeZone:    []byte("Etc/UTC"),
 		ZoneAbbr:    []byte("UTC"),
 	}, nil
+}
+
+func (f timeForm) tuple(t time.Time) Tuple {
+	date, clock := Tuple{t.Year(), int(t.Month()), t.Day()}, Tuple{t.Hour(), t.Minute(), t.Second()}
+	switch f.module {
+	case moduleDate:
+		return date
+	case moduleTime:
+		return clock
+	}
+	return Tuple{date, clock}
 }
 
 func decodeTime(r *Reader, v reflect.Value) error {

@@ -69,6 +69,8 @@ func (f *fieldInfo) setOptions(t reflect.Type, tag string) error {
 			form.module, c.time = moduleTime, &form
 		case "naive":
 			form.module, c.time = moduleNaiveDateTime, &form
+		case "calendar":
+			form.isTuple, c.time = true, &form
 		case "second":
 			form.digits, c.time = 0, &form
 		case "millisecond":
@@ -130,7 +132,7 @@ func (c conversion) choose(t reflect.Type, levels int) *converter {
 	case levels == 0:
 		return nil
 	case c.time != nil && t == timeType:
-		return newConverter(typeOf(strings.TrimPrefix(string(c.time.module), "Elixir.")+".t").orNil(), c.time.convert)
+		return newConverter(c.time.spec().orNil(), c.time.convert)
 	case c.duration && t == durationType:
 		return newConverter(typeOf("Duration.t"), func(v reflect.Value) (any, error) { return durationOf(time.Duration(v.Int())), nil })
 	case c.decimal && isString:

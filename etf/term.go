@@ -7,6 +7,18 @@ import (
 	"ergo.services/ergo/gen"
 )
 
+// These aliases let a program use the most common types of Ergo's package gen without importing it.
+type (
+	// Atom is an Erlang atom, such as ok.
+	Atom = gen.Atom
+	// PID is a process identifier.
+	PID = gen.PID
+	// Ref is a reference, such as the one that identifies a monitor.
+	Ref = gen.Ref
+	// ProcessID is the address of a registered process: {Name, Node}.
+	ProcessID = gen.ProcessID
+)
+
 // Tuple is an Erlang tuple.
 type Tuple []any
 

@@ -89,15 +89,15 @@ func locate(context.Context, struct{ IP string }) (string, error)
 func queryRegistry(context.Context) ([]string, error)
 `
 
-// TestGoSnippetsCompile checks all Go code in the documentation. It skips docs/testing.md, which
-// TestStepsInTestingDocWork runs, and docs/ergo.md, which TestErgoDocSnippetsMatchExample covers.
+// TestGoSnippetsCompile checks all Go code in the documentation. It skips the pages that quote an example, which
+// TestStepsInTestingDocWork, TestErgoDocSnippetsMatchExample and TestErlangDocWorks cover.
 func TestGoSnippetsCompile(t *testing.T) {
 	t.Parallel()
 	files := token.NewFileSet()
 	imports := importer.ForCompiler(files, "gc", exportData(t))
 	for _, page := range pages(t) {
 		for _, s := range manual.Snippets(harness.ReadFile(t, page)) {
-			if s.Language != "go" || page == "docs/testing.md" || page == "docs/ergo.md" {
+			if s.Language != "go" || page == "docs/testing.md" || page == "docs/ergo.md" || page == "docs/erlang.md" {
 				continue
 			}
 			source := s.Text
