@@ -140,7 +140,7 @@ func (v *view) summary(areas []string) string {
 			text = append(text, sentence)
 		}
 	}
-	add(erlang+goNodes == 0, "No node has responded yet.")
+	add(erlang+goNodes+foreign == 0, "No node has responded yet.")
 	add(erlang == 1, "The node is responding.")
 	all := "All " + count(erlang)
 	if erlang == 2 {

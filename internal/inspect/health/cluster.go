@@ -47,6 +47,7 @@ type Node struct {
 	Name    string `json:"name"`
 	Hidden  bool   `json:"hidden,omitempty"`  // hidden nodes aren't queried
 	Foreign bool   `json:"foreign,omitempty"` // not an Erlang node, so it supports only some queries
+	Opaque  bool   `json:"opaque,omitempty"`  // a Foreign node that supports no queries at all, such as a Python node
 	Missing string `json:"missing,omitempty"` // why it isn't connected; empty if it is
 
 	Temporary bool   `json:"guest,omitempty"`  // the node is a shell or a script

@@ -85,6 +85,7 @@ func (r *Membership) Update(now time.Time, nodes []*Node) (lost []string) {
 	}
 	for _, s := range r.members {
 		s.temporary = s.application == "" && (s.extra || r.hasApplications && s.node.outcome([]Query{QueryApplications}).State == Done)
+		s.temporary = s.temporary || s.node.Opaque // nothing shows whether such a node has crashed, or what replaces it
 	}
 	for _, name := range slices.Sorted(maps.Keys(before)) {
 		if s := before[name]; r.members[name] == nil {

@@ -8,6 +8,7 @@ import (
 
 	"ergo.services/ergo/gen"
 
+	"gonode/dist"
 	"gonode/etf"
 	"gonode/internal/inspect/health"
 	"gonode/internal/otp/evaluate"
@@ -148,7 +149,7 @@ func (s *Survey) queryPulse(ctx context.Context, name string, call evaluate.Call
 	_, raised := errors.AsType[*node.Exception](err)
 	switch {
 	case err == nil:
-		n.Foreign, n.Sees, n.silentSince = false, r.visible, time.Time{}
+		n.Foreign, n.Opaque, n.Sees, n.silentSince = false, false, r.visible, time.Time{}
 		n.Pulses = keep(n.Pulses, r.Pulse)
 		n.Record(health.Outcome{}, health.QueryPulse, health.QueryMemory)
 		if r.Memory == 0 {
@@ -156,8 +157,10 @@ func (s *Survey) queryPulse(ctx context.Context, name string, call evaluate.Call
 		}
 	case unreachable:
 		n.Missing = err.Error()
+	case errors.Is(err, dist.ErrUnsupported):
+		n.Node, n.silentSince = health.Node{Name: name, Since: n.Since, Foreign: true, Opaque: true}, time.Time{}
 	case isForeign:
-		n.Foreign, n.Scan, n.Sees, n.silentSince = true, goResult.scan, goResult.sees, time.Time{}
+		n.Foreign, n.Opaque, n.Scan, n.Sees, n.silentSince = true, false, goResult.scan, goResult.sees, time.Time{}
 		if goResult.pulse != nil {
 			n.Pulses = keep(n.Pulses, *goResult.pulse)
 			n.Record(health.Outcome{}, health.QueryPulse, health.QuerySettings)
@@ -210,6 +213,8 @@ func (s *Survey) callerVia(gateway, name string, limit time.Duration) evaluate.C
 			switch reason, _ := e.Reason.(etf.Tuple); {
 			case len(reason) == 3 && reason[1] == gen.Atom("undef"): // {exception, undef, Stack}
 				return node.ErrUndef
+			case len(reason) == 2 && reason[1] == gen.Atom("notsup"): // {erpc, notsup}
+				return dist.ErrUnsupported
 			case len(reason) == 2 && reason[0] == gen.Atom("erpc"): // timeout or noconnection
 				return errSilent
 			}
