@@ -82,9 +82,7 @@ func TestLibraryDoesNotImportOptionalModules(t *testing.T) {
 func writeLicenses(t *testing.T, file string) {
 	t.Helper()
 	const format = "{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}}\t{{.Dir}}{{end}}{{end}}"
-	goroot, err := exec.CommandContext(t.Context(), "go", "env", "GOROOT").Output()
-	require.NoError(t, err)
-	dirs := map[string]string{"gonode": "../..", "Go": strings.TrimSpace(string(goroot))}
+	dirs := map[string]string{"gonode": "../.."}
 	for _, system := range []string{"linux", "darwin", "windows"} {
 		list := exec.CommandContext(t.Context(), "go", "list", "-deps", "-f", format, ".")
 		list.Env = append(os.Environ(), "GOOS="+system)
@@ -93,10 +91,15 @@ func writeLicenses(t *testing.T, file string) {
 		for line := range strings.Lines(string(out)) {
 			if module, moduleDir, ok := strings.Cut(strings.TrimSpace(line), "\t"); ok {
 				dirs[module] = moduleDir
+				// Some distributions of Go, such as Debian's, have no license files. Go's own modules have copies of them.
+				if strings.HasPrefix(module, "golang.org/x/sys ") {
+					dirs["Go"] = moduleDir
+				}
 			}
 		}
 	}
 	require.Greater(t, len(dirs), 20)
+	require.Contains(t, dirs, "Go")
 
 	var all strings.Builder
 	modules := slices.Sorted(maps.Keys(dirs))
