@@ -15,6 +15,9 @@
 #   arm64        the same unit tests for arm64, under qemu-user
 #   fuzz         `make fuzz`
 #
+# Without arguments, the script skips the parts that have passed for this commit, unless the tree has changes. It records them in
+# bin/test-all, which `make clean` removes. Parts that you name always run.
+#
 # `make test-ci` runs the parts race and erlang. The script needs x86-64 Debian or Ubuntu with Go and git. If you don't run it as root, it asks
 # you to install missing packages.
 set -uo pipefail
@@ -85,11 +88,11 @@ matrix() {
 
 kubernetes() {
   GO=$GO integration/kubernetes/build.sh &&
-  $GOTEST -count=1 -timeout 20m ./integration/kubernetes/...
+  $GOTEST -vet=off -count=1 -timeout 20m ./integration/kubernetes/...
 }
 
 docker() {
-  $GOTEST -count=1 -timeout 60m ./integration/compose
+  $GOTEST -vet=off -count=1 -timeout 60m ./integration/compose
 }
 
 user() {
@@ -101,7 +104,7 @@ user() {
 
 release() {
   require lintian lintian && integration/otp.sh 27 elixir &&
-  GONODE_TEST="release docker elixir otp27" $GOTEST -count=1 -timeout 60m ./integration/release
+  GONODE_TEST="release docker elixir otp27" $GOTEST -vet=off -count=1 -timeout 60m ./integration/release
 }
 
 wine() { GO=$GO integration/platforms.sh wine; }
@@ -112,21 +115,45 @@ fuzz() { GONODE_TEST= make --no-print-directory fuzz GO="$GO"; }
 
 # The parts that CI covers least come first, so that their failures show early.
 all=(user wine arm64 release matrix docker race fuzz kubernetes)
-[ $# -ge 1 ] || set -- "${all[@]}"
+resume=
+[ $# -ge 1 ] || { resume=1; set -- "${all[@]}"; }
 for part; do
   [[ " erlang ${all[*]} " == *" $part "* ]] || { echo "test-all.sh: unknown part $part (want one of: erlang ${all[*]})" >&2; exit 2; }
 done
 parts=("$@")
+
+# clean_commit prints the commit, or nothing if the tree differs from it.
+clean_commit() {
+  local changes
+  changes=$(git -c safe.directory='*' status --porcelain) && [ -z "$changes" ] && git -c safe.directory='*' rev-parse HEAD
+}
+
+# A result holds only for the same commit, Go release, test command and chosen seed.
+commit=$(clean_commit)
+records=bin/test-all/$commit-$(echo "$($GO version) $GOTEST ${GONODE_TEST_SEED:-}" | cksum | cut -d' ' -f1)
+unchanged() { [ -n "$commit" ] && [ "$(clean_commit)" = "$commit" ]; }
+
 . integration/seed.sh
 
-summary= failed=0
+summary= failed=0 total=0
+report() { summary+=$(printf '%-12s %-8s %3d min %02d s%s' "$1" "$2" $(($3 / 60)) $(($3 % 60)) "${4:-}")$'\n'; }
 for part; do
-  echo "== $part"
-  SECONDS=0
-  if "$part"; then result=passed; else result=FAILED failed=1; fi
-  wait # for anything that the part has started in the background
-  summary+=$(printf '%-12s %-8s %3d min %02d s' "$part" "$result" $((SECONDS / 60)) $((SECONDS % 60)))$'\n'
+  if [ -n "$resume" ] && unchanged && [ -s "$records/$part" ]; then
+    took=$(< "$records/$part")
+    report "$part" skipped "$took" "  (passed in an earlier run)"
+  else
+    echo "== $part"
+    rm -f "$records/$part"
+    SECONDS=0
+    if "$part"; then result=passed; else result=FAILED failed=1; fi
+    wait # for anything that the part has started in the background
+    took=$SECONDS
+    report "$part" $result $took
+    if [ $result = passed ] && unchanged; then mkdir -p "$records" && echo $took > "$records/$part"; fi
+  fi
+  total=$((total + took))
 done
+report total "" $total
 echo "== summary"
 printf %s "$summary"
 exit "$failed"
