@@ -18,7 +18,7 @@ export GOFLAGS := -buildvcs=false $(filter-out -mod=%,$(GOFLAGS))
 export GOWORK := auto
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test test-ci test-all endurance lint generate fuzz bench image address release clean
+.PHONY: help build demo test test-ci test-all endurance lint generate fuzz bench image address tag release clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-12s %s\n", $$1, $$2 }' Makefile
@@ -77,10 +77,9 @@ generate: ## Rewrite the generated Elixir modules, after a change to internal/el
 # The default is a number of inputs, because Go 1.26 sometimes reports the end of a duration as a failure (go.dev/issue/75804).
 FUZZTIME ?= 30000x
 fuzz: ## Run every fuzz test for FUZZTIME, which is a number of inputs (30000x) or a duration (1m)
-	@for pkg in $$($(GO) list ./... ./integration/serve); do \
-		for f in $$($(GO) test -list '^Fuzz' $$pkg | grep '^Fuzz'); do \
-			echo "$$pkg $$f"; $(GO) test -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) $$pkg || exit 1; \
-		done; \
+	@grep -r -o --include='*_test.go' '^func Fuzz[[:alnum:]_]*' $(FOLDERS) | sort -u | while read -r file f; do \
+		pkg=./$${file%/*}; \
+		echo "$$pkg $$f"; $(GO) test -vet=off -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) $$pkg < /dev/null || exit 1; \
 	done
 
 bench: ## Compare a Go node with other nodes, a port, HTTP and gRPC; see docs/performance.md
@@ -100,8 +99,11 @@ image: ## Build the container image gonode
 address: ## Give this checkout the address where it will be published: MODULE=git.example.org/acme/gonode [IMAGE=...]
 	@$(GO) run ./integration/release -address -module "$(MODULE)" -image "$(IMAGE)"
 
+tag: ## Write a version into the manual, mix.exs and the manifests, commit that to main, and tag it: VERSION=v0.1.0
+	@$(GO) run ./integration/release -tag -version "$(VERSION)"
+
 RELEASE := bin/release
-release: ## Make a release in bin/release, and push nothing: VERSION=v0.1.0 MODULE=git.example.org/acme/gonode
+release: ## Build the packages and images in bin/release, and push nothing: VERSION=v0.1.0 [MODULE=...] [MAINTAINER="Name <address>"]
 	@$(GO) run ./integration/release -version "$(VERSION)" -module "$(MODULE)" -image "$(IMAGE)" -maintainer "$(MAINTAINER)" -o "$(RELEASE)"
 
 clean: ## Remove bin

@@ -28,7 +28,9 @@ func TestHelpIsComplete(t *testing.T) {
 			text := stdout.String()
 			require.Contains(t, text, "Examples:\n  ")
 			for line := range strings.Lines(strings.Replace(text, cmd.Example, "", 1)) {
-				require.LessOrEqual(t, len(line), 80+len("\n"), line)
+				if !strings.HasPrefix(line, "https://") { // a URL can't be wrapped
+					require.LessOrEqual(t, len(line), 80+len("\n"), line)
+				}
 			}
 			require.NotEmpty(t, cmd.Short)
 			require.NotEmpty(t, cmd.Long)

@@ -20,6 +20,61 @@ func (r *release) addressCheckout(ctx context.Context) error {
 	if err := module.CheckPath(r.module); err != nil {
 		return err
 	}
+	if err := r.rewriteCheckout(ctx); err != nil {
+		return err
+	}
+	fmt.Fprintf(r.stderr, "The module is now %s. Review the changes, and commit them.\n", r.module)
+	return nil
+}
+
+// tagCheckout writes r.version into the checkout in the working directory, commits the result to main, and tags it.
+func (r *release) tagCheckout(ctx context.Context) error {
+	if r.module = currentAddress(); r.module == "" {
+		return errors.New("the module has no address yet; run: make address MODULE=git.example.org/acme/gonode")
+	}
+	if r.version == "" {
+		return errors.New("missing version; run: make tag VERSION=v0.1.0")
+	}
+	if err := r.check(); err != nil {
+		return err
+	}
+	switch branch, err := r.output(ctx, ".", "git", "branch", "--show-current"); {
+	case err != nil:
+		return err
+	case branch != "main\n":
+		return errors.New("a version must be tagged on the branch main; run: git switch main")
+	}
+	switch tag, err := r.output(ctx, ".", "git", "tag", "--list", r.version); {
+	case err != nil:
+		return err
+	case tag != "":
+		return fmt.Errorf("the tag %s exists already", r.version)
+	}
+	if err := r.rewriteCheckout(ctx); err != nil {
+		return err
+	}
+	message := "Release " + r.version
+	if err := r.run(ctx, ".", "git", "commit", "--quiet", "--all", "--allow-empty", "-m", message); err != nil {
+		return err
+	}
+	if err := r.run(ctx, ".", "git", "tag", "-m", message, r.version); err != nil {
+		return err
+	}
+	fmt.Fprintf(r.stderr, "Review the last commit. To publish it, run: git push --atomic origin main %s\n", r.version)
+	return nil
+}
+
+// currentAddress returns the module path of the checkout in the working directory, or "" if that isn't a public address.
+func currentAddress() string {
+	mod, _ := os.ReadFile("go.mod") // without the file, there is no address
+	if path := modfile.ModulePath(mod); module.CheckPath(path) == nil {
+		return path
+	}
+	return ""
+}
+
+// rewriteCheckout calls setAddress for the checkout in the working directory, which must have no uncommitted changes.
+func (r *release) rewriteCheckout(ctx context.Context) error {
 	changes, err := r.output(ctx, ".", "git", "status", "--porcelain", "--untracked-files=no")
 	if err != nil {
 		return err
@@ -35,7 +90,6 @@ func (r *release) addressCheckout(ctx context.Context) error {
 	if err := r.setAddress(ctx, ".", proxy); err != nil {
 		return fmt.Errorf("%w\nTo undo the changes so far, run: git restore :/", err)
 	}
-	fmt.Fprintf(r.stderr, "The module is now %s. Review the changes, and commit them.\n", r.module)
 	return nil
 }
 

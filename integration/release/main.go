@@ -1,10 +1,10 @@
 // Command release prepares this repository for publication. It pushes nothing. `make address` runs it to set the
-// checkout's public module path, and `make release` runs it to build packages and a tagged git repository.
+// checkout's public module path, `make tag` to commit and tag a version, and `make release` to build the packages.
 //
 // Before publication, the module path is just gonode, and a replace directive points Ergo to its copy on GitHub.
 // Neither works for a published module: its path must match its repository, and `go install` rejects replace directives
-// (https://go.dev/ref/mod#go-install). So both make targets rewrite go.mod, the imports and the installation
-// instructions. `make address` does so in the checkout, and `make release` in a copy.
+// (https://go.dev/ref/mod#go-install). So all three targets rewrite go.mod, the imports and the installation
+// instructions. `make release` does so in a copy, which stays the same commit if `make tag` has left nothing to change.
 package main
 
 import (
@@ -37,10 +37,14 @@ func main() {
 	flag.StringVar(&r.out, "o", "bin/release", "folder for the release; its contents are replaced")
 	flag.StringVar(&r.image, "image", "", "image for the Kubernetes manifests (default: unchanged)")
 	onlyAddress := flag.Bool("address", false, "give the checkout its address instead of making a release")
+	onlyTag := flag.Bool("tag", false, "commit and tag the version in the checkout instead of making a release")
 	flag.Parse()
 	run := r.make
-	if *onlyAddress {
+	switch {
+	case *onlyAddress:
 		run = r.addressCheckout
+	case *onlyTag:
+		run = r.tagCheckout
 	}
 	if err := run(ctx); err != nil {
 		fmt.Fprintln(os.Stderr, "release:", err)
@@ -61,6 +65,7 @@ type release struct {
 
 // make builds the release in a temporary directory, and then moves it to r.out.
 func (r *release) make(ctx context.Context) error {
+	r.module = cmp.Or(r.module, currentAddress())
 	if err := r.check(); err != nil {
 		return err
 	}
@@ -86,8 +91,7 @@ func (r *release) make(ctx context.Context) error {
 			return fmt.Errorf("%s: %w", step.name, err)
 		}
 	}
-	fmt.Fprintf(r.stderr, "%s has the packages of %s %s. To publish the module: git -C %s push URL %s\n",
-		r.out, r.module, r.version, filepath.Join(r.out, "gonode.git"), r.version)
+	fmt.Fprintf(r.stderr, "%s has the packages of %s %s.\n", r.out, r.module, r.version)
 	return nil
 }
 

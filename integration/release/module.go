@@ -134,7 +134,7 @@ func (r *release) copyModule(ctx context.Context, proxy string, replace *modfile
 	return nil
 }
 
-// commit commits and tags the tree, and copies the tag to a new repository without branches. The commit reuses its
+// commit commits any changes and tags the tree, and copies the tag to a new repository without branches. The commit reuses its
 // parent's author and time, so the same tree always gives the same commit.
 func (r *release) commit(ctx context.Context, tree, repository string) error {
 	out, err := r.output(ctx, tree, "git", "log", "-1", "--format=%an%n%ae%n%cI")
@@ -146,16 +146,25 @@ func (r *release) commit(ctx context.Context, tree, repository string) error {
 		"GIT_AUTHOR_NAME=" + last[0], "GIT_AUTHOR_EMAIL=" + last[1], "GIT_AUTHOR_DATE=" + last[2],
 		"GIT_COMMITTER_NAME=" + last[0], "GIT_COMMITTER_EMAIL=" + last[1], "GIT_COMMITTER_DATE=" + last[2],
 	}}
-	for _, args := range [][]string{
-		{"add", "--all"},
-		{"-c", "commit.gpgSign=false", "commit", "--quiet", "--allow-empty", "--no-verify", "-m", "Release " + r.module + " " + r.version},
+	changes, err := r.output(ctx, tree, "git", "status", "--porcelain")
+	if err != nil {
+		return err
+	}
+	var commit [][]string
+	if changes != "" {
+		commit = [][]string{
+			{"add", "--all"},
+			{"-c", "commit.gpgSign=false", "commit", "--quiet", "--no-verify", "-m", "Release " + r.module + " " + r.version},
+		}
+	}
+	for _, args := range slices.Concat(commit, [][]string{
 		{"-c", "tag.gpgSign=false", "tag", r.version},
 		{
 			"-c", "advice.detachedHead=false", "clone", "--quiet", "--bare", "--single-branch", "--branch", r.version, ".",
 			repository,
 		},
 		{"-C", repository, "remote", "remove", "origin"},
-	} {
+	}) {
 		if err := who.run(ctx, tree, "git", args...); err != nil {
 			return err
 		}

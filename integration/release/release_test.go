@@ -22,6 +22,7 @@ const (
 	// address is the module path under which the tests publish. It ends in .git, so that the go command doesn't ask the
 	// server for the repository. See "Finding a repository for a module path" in https://go.dev/ref/mod.
 	address = "git.example.org/acme/gonode.git"
+	image   = "registry.example.org/acme/gonode" // the one in CONTRIBUTING.md
 
 	timeout = 2 * time.Minute // limits how long a test waits for a condition
 )
@@ -29,11 +30,11 @@ const (
 // site simulates the machine of a user who has neither this repository nor our module cache.
 type site struct {
 	dir   string
-	files string // the output directory of `make release`
+	files string // what has been published: the repository gonode.git, and the files of a release
 	env   []string
 }
 
-// TestReleaseArtifactsWorkAsDocumented builds a release, and uses each of its artifacts as the documentation describes.
+// TestReleaseArtifactsWorkAsDocumented publishes a release, and uses each of its artifacts as the documentation describes.
 func TestReleaseArtifactsWorkAsDocumented(t *testing.T) {
 	needs.Release(t)
 	s := newSite(t)
@@ -46,14 +47,17 @@ func TestReleaseArtifactsWorkAsDocumented(t *testing.T) {
 	t.Run("dockerfile", s.testDockerfile)
 }
 
-// newSite builds the release, and returns a site that can download it.
+// newSite publishes v0.1.0 with the steps in CONTRIBUTING.md and the workflow, and returns a site that can download it.
 func newSite(t *testing.T) *site {
 	t.Helper()
-	s := &site{dir: t.TempDir()}
-	s.files = filepath.Join(s.dir, "release")
-	s.shell(t, "../..", "ONLY_LINUX_AMD64=1 make release VERSION=v0.1.0 MODULE="+address+" RELEASE="+s.files)
-	s.becomeUser(t)
-	return s
+	o := publishRepository(t)
+	o.publishVersion(t, "v0.1.0")
+	calls := o.runWorkflow(t, "v0.1.0")
+	require.Contains(t, calls, "docker login registry.example.org ")
+	require.Contains(t, calls, "docker push "+image+":0.1.0-amd64\n")
+	require.Contains(t, calls, "docker manifest push "+image+":0.1.0\n")
+	require.Contains(t, calls, "gh release create v0.1.0 ")
+	return o.newUser(t)
 }
 
 // becomeUser makes subsequent commands run in the environment of a new user. It simulates a server at git.example.org
@@ -78,13 +82,16 @@ func (s *site) becomeUser(t *testing.T) {
 		"GOCACHE="+settings[0], "GOFLAGS=-trimpath -modcacherw", "CGO_ENABLED=0")
 }
 
-// standIns returns environment variables that redirect git.example.org and the module proxy to local directories. They
-// also keep git from using the network.
+// standIns returns environment variables that redirect git.example.org and the module proxy to local directories.
 func standIns(repositories, proxy, others string) []string {
-	variables := []string{
-		"GOPRIVATE=git.example.org", "GONOSUMDB=git.example.org,ergo.services", "GOPROXY=file://" + proxy + "," + others,
-		"GIT_CONFIG_COUNT=3",
-	}
+	return append(gitServer(repositories),
+		"GOPRIVATE=git.example.org", "GONOSUMDB=git.example.org,ergo.services", "GOPROXY=file://"+proxy+","+others)
+}
+
+// gitServer returns environment variables that redirect git.example.org to a local directory, and keep git from using the
+// network.
+func gitServer(repositories string) []string {
+	variables := []string{"GIT_CONFIG_COUNT=3"}
 	for i, setting := range [][2]string{
 		{"url.file://" + repositories + "/.insteadOf", "https://git.example.org/acme/"}, {"protocol.allow", "never"}, {"protocol.file.allow", "always"},
 	} {
@@ -126,7 +133,6 @@ func (s *site) testModule(t *testing.T) {
 	require.Empty(t, s.shell(t, s.files, old))
 	require.Empty(t, s.shell(t, s.files, "git -C gonode.git grep -n -E 'published yet|HOST/OWNER' v0.1.0 -- '*.md' || true"))
 	require.NotContains(t, s.shell(t, s.files, "git -C gonode.git show v0.1.0:go.mod"), "replace")
-	require.Equal(t, "v0.1.0\n", s.shell(t, s.files, "git -C gonode.git for-each-ref --format='%(refname:short)'"))
 }
 
 // testLibrary builds the README's example with the released module, and calls it from Erlang.
@@ -170,6 +176,7 @@ func (s *site) testCommand(t *testing.T) {
 	s.shell(t, s.dir, line(t, readme, "go install "+address))
 	bin := "PATH=$HOME/go/bin:$PATH; "
 	require.Contains(t, s.shell(t, s.dir, bin+"gonode version"), "gonode v0.1.0 ")
+	require.Contains(t, s.shell(t, s.dir, bin+"gonode run --help"), "https://git.example.org/acme/gonode/blob/main/docs/")
 	b := s.erlang(t, releases)
 	call := fmt.Sprintf("%sERL_EPMD_PORT=%d gonode members shop@127.0.0.1 --cookie secret", bin, b.Options.EPMDPort)
 	require.Contains(t, s.shell(t, s.dir, call), "shop@127.0.0.1  up")

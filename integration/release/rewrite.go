@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"go/format"
 	"os"
@@ -64,9 +65,14 @@ func (w rewriter) rewrite(dir string, files []string) error {
 
 // file returns the new content of a file.
 func (w rewriter) file(name, text string) (string, error) {
+	if showsManualPages(name) {
+		text = manualPage.ReplaceAllString(text, strings.TrimSuffix(repositoryURL(w.module), ".git")+"/blob/main/${1}")
+	}
 	switch ext := path.Ext(name); {
 	case ext == ".go":
 		return w.goFile(name, text)
+	case name == "CHANGELOG.md" && w.version != "":
+		return strings.Replace(w.addresses(text), "\n## Unreleased\n", "\n## "+w.version+"\n", 1), nil
 	case ext == ".md":
 		return w.manual(w.addresses(forPublished(text))), nil
 	case name == "mix.exs" && w.version != "":
@@ -74,10 +80,18 @@ func (w rewriter) file(name, text string) (string, error) {
 		return w.addresses(text), nil
 	case ext == ".ex" || ext == ".exs":
 		return w.addresses(text), nil
-	case ext == ".yaml" && w.image != "":
-		return manifestImage.ReplaceAllString(text, "${1}"+w.image+"${2}"), nil
+	case ext == ".yaml" && strings.HasPrefix(name, "deploy/"):
+		image := cmp.Or(w.image, "${1}") + ":" + cmp.Or(strings.TrimPrefix(w.version, "v"), "${2}")
+		return manifestImage.ReplaceAllString(text, "image: "+image), nil
 	}
 	return text, nil
+}
+
+// showsManualPages reports whether a file may name pages of the manual to people who have no clone. That applies to
+// the command's help and to the systemd units.
+func showsManualPages(name string) bool {
+	return strings.HasPrefix(name, "deploy/systemd/") ||
+		strings.HasPrefix(name, "cmd/gonode/internal/") && path.Ext(name) == ".go" && !strings.HasSuffix(name, "_test.go")
 }
 
 func (w rewriter) goFile(name, text string) (string, error) {
@@ -100,9 +114,11 @@ var (
 	unpublishedNote = regexp.MustCompile(`(?s)<!-- unpublished -->\n.*?<!-- end -->\n\n`)
 	replaceCommand  = regexp.MustCompile(`go mod edit (?:-replace=\S+ )*-replace=gonode=` + placeholder)
 	noVersionYet    = regexp.MustCompile(`(?m)^- \*\*No version has been published yet.*\n|No (?:version has|packages have) been published yet[^.]*\.\s`)
-	packageVersion  = regexp.MustCompile(`\b(gonode[_:])\d+\.\d+\.\d+(-[\dA-Za-z.]+)?`)
+	packageVersion  = regexp.MustCompile(`\b(gonode[_:])\d+\.\d+\.\d+(-[\dA-Za-z.-]+)?`)
 	mixVersion      = regexp.MustCompile(`(\bversion:? ")[^"]+`)
-	manifestImage   = regexp.MustCompile(`(image: )(?:gonode|\S+/\S+)(:latest)`)
+	manifestImage   = regexp.MustCompile(`image: (gonode|\S+/\S+):(latest|\d+\.\d+\.\d+\S*)`)
+	manualPage      = regexp.MustCompile(`(?:https://\S+/blob/main/)?\b(docs/[a-z-]+\.md)`)
+	mixDependency   = regexp.MustCompile(`(\{:gonode, git: "[^"]+")(?:, tag: "[^"]+")?\}`)
 	kustomizeImage  = regexp.MustCompile(`(images: \[\{name: )[^,]+,`)
 )
 
@@ -132,12 +148,10 @@ func (w rewriter) manual(text string) string {
 	if w.version == "" {
 		return text
 	}
-	dependency := `{:gonode, git: "` + repositoryURL(w.module) + `"`
-	text = strings.NewReplacer(
-		w.module+"@main", w.module+"@"+w.version,
-		w.module+"/cmd/gonode@main", w.module+"/cmd/gonode@"+w.version,
-		dependency+"}", dependency+`, tag: "`+w.version+`"}`,
-	).Replace(noVersionYet.ReplaceAllString(text, ""))
+	query := regexp.MustCompile(`(` + regexp.QuoteMeta(w.module) + `(?:/cmd/gonode)?@)(?:main|v\d[\w.-]*\w)`)
+	text = query.ReplaceAllString(text, "${1}"+w.version)
+	text = mixDependency.ReplaceAllString(text, `${1}, tag: "`+w.version+`"}`)
+	text = noVersionYet.ReplaceAllString(text, "")
 	return packageVersion.ReplaceAllString(text, "${1}"+strings.TrimPrefix(w.version, "v"))
 }
 

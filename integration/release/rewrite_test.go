@@ -45,6 +45,10 @@ var unaddressed = map[string]string{
 	"mix.exs":         "version: \"0.1.0\", source_url: \"https://HOST/OWNER/gonode\"\n",
 	"deploy/pod.yaml": "image: gonode:latest\n",
 	"run.sh":          "ls gonode/node\n",
+	"CHANGELOG.md":    "# Changelog\n\n## Unreleased\n",
+
+	"cmd/gonode/internal/run/run.go": "package run\n\nconst help = \"See docs/mix.md.\"\n",
+	"deploy/systemd/gonode.service":  "# See docs/deployment.md.\n",
 }
 
 var toBranch = rewriter{old: "gonode", module: "a.example/gonode/v2", image: "images.example/gonode"}
@@ -64,6 +68,10 @@ func TestRewriteSetsModulePathForBranch(t *testing.T) {
 		"mix.exs":         "version: \"0.1.0\", source_url: \"https://a.example/gonode\"\n",
 		"deploy/pod.yaml": "image: images.example/gonode:latest\n",
 		"run.sh":          unaddressed["run.sh"],
+		"CHANGELOG.md":    unaddressed["CHANGELOG.md"],
+
+		"cmd/gonode/internal/run/run.go": "package run\n\nconst help = \"See https://a.example/gonode/blob/main/docs/mix.md.\"\n",
+		"deploy/systemd/gonode.service":  "# See https://a.example/gonode/blob/main/docs/deployment.md.\n",
 	}, rewritten(t, unaddressed, toBranch))
 }
 
@@ -73,7 +81,19 @@ func TestRewriteSetsVersionForRelease(t *testing.T) {
 		"{:gonode, git: \"https://a.example/gonode\", tag: \"v1.2.3-rc.1\"}\n", after["README.md"])
 	require.Contains(t, after["docs/a.md"], "\ngonode_1.2.3-rc.1_amd64.deb, gonode:1.2.3-rc.1\n")
 	require.Contains(t, after["mix.exs"], `version: "1.2.3-rc.1"`)
-	require.Equal(t, unaddressed["deploy/pod.yaml"], after["deploy/pod.yaml"])
+	require.Equal(t, "image: gonode:1.2.3-rc.1\n", after["deploy/pod.yaml"])
+	require.Equal(t, "# Changelog\n\n## v1.2.3-rc.1\n", after["CHANGELOG.md"])
+}
+
+func TestRewriteDoesNotDependOnPreviousVersion(t *testing.T) {
+	branch := rewriter{old: "gonode", module: "a.example/gonode", image: "images.example:5000/gonode"}
+	version := func(v string) rewriter { return rewriter{old: branch.module, module: branch.module, version: v} }
+	want := rewritten(t, unaddressed, branch, version("v0.2.0"))
+	require.Equal(t, "image: images.example:5000/gonode:0.2.0\n", want["deploy/pod.yaml"])
+	for _, previous := range []string{"v0.1.0", "v0.2.0-rc.1", "v0.2.0-pre-2", "v0.2.0"} {
+		want["CHANGELOG.md"] = "# Changelog\n\n## " + previous + "\n" // the changelog keeps its history
+		require.Equal(t, want, rewritten(t, unaddressed, branch, version(previous), version("v0.2.0")), previous)
+	}
 }
 
 func TestRewriteDoesNotDependOnPreviousModulePath(t *testing.T) {
