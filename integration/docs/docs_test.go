@@ -25,7 +25,7 @@ import (
 // testedElsewhere lists the code blocks that other tests run. Each key is a prefix of "PAGE LANGUAGE SECTION".
 var testedElsewhere = map[string]string{
 	"README.md elixir":                       "TestReadme",
-	"README.md sh Install":                   "TestReadme, and TestMakeAddressGivesInstallableClone in integration/release",
+	"README.md sh Install":                   "TestReadme, and TestPublishingStepsWork in integration/release",
 	"README.md console":                      "TestReadmeEvents",
 	"README.md erlang":                       "TestReadmeEvents",
 	"docs/getting-started.md":                "TestGettingStarted",
@@ -47,7 +47,9 @@ var testedElsewhere = map[string]string{
 	"docs/mix.md":                            "TestMixExample and TestCommandsInMixDocWork in integration/run",
 	"docs/tls.md erlang Setup":               "TestTLSGuide",
 	"docs/tls.md sh Setup":                   "TestTLSGuide",
-	"docs/upgrading.md sh":                   "integration/release",
+	"docs/upgrading.md sh":                   "TestPublishingStepsWork in integration/release",
+	"CONTRIBUTING.md sh Publishing":          "TestPublishingStepsWork in integration/release",
+	"CONTRIBUTING.md sh Making a release":    "TestPublishingStepsWork in integration/release",
 }
 
 // notRun lists the commands that this test can't run. Each key is a command prefix, and its value is the reason.
@@ -68,7 +70,6 @@ var notRun = map[string]string{
 	"systemctl ":                       "needs systemd as in integration/release",
 	"GONODE_COOKIE=$(openssl ":         "starts docker-compose.yml, as integration/compose does",
 	"integration/otp.sh ":              "downloads Erlang",
-	"git -C bin/release/":              "needs a server; integration/release publishes the module on one of its own",
 }
 
 // TestDocumentation runs the commands in the documentation and in gonode's help, and checks the configuration examples.

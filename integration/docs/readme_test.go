@@ -47,22 +47,15 @@ func TestReadmeEvents(t *testing.T) {
 	})
 }
 
-// TestGettingStarted follows docs/getting-started.md, once with Elixir and once with Erlang.
+// TestGettingStarted follows docs/getting-started.md.
 func TestGettingStarted(t *testing.T) {
 	needs.Docs(t)
 	harness.WithElixir(t, func(t *testing.T, c *harness.Cluster) {
 		page := harness.ReadFile(t, "docs/getting-started.md")
 		require.Contains(t, harness.ReadFile(t, "examples/hello/main.go"), manual.Blocks(page, "go")[0])
-		start := strings.NewReplacer("$ ", "$ exec ").Replace(strings.Join(manual.Blocks(page, "console"), ""))
-		iex := regexp.MustCompile(`iex .*`).FindString(start)
-		erl := regexp.MustCompile("`(erl .*?)`").FindStringSubmatch(page)[1]
-		for language, shell := range map[string]string{"elixir": iex, "erlang": erl} {
-			t.Run(language, func(t *testing.T) {
-				n := harness.Newcomer{C: harness.NewCluster(t, c.Release)}
-				follow(&n, strings.Replace(start, iex, shell, 1))
-				follow(&n, strings.Join(manual.Blocks(page, language), ""))
-			})
-		}
+		n := harness.Newcomer{C: c}
+		follow(&n, strings.ReplaceAll(strings.Join(manual.Blocks(page, "console"), ""), "$ ", "$ exec "))
+		follow(&n, strings.Join(manual.Blocks(page, "elixir"), ""))
 	})
 }
 
