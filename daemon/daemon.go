@@ -38,6 +38,8 @@ type Options struct {
 	// error. ctx expires drain_time after the signal (25 seconds by default), or stop_time after Stop is called (10 seconds
 	// by default), whichever is later. If Stop is still running then, the program logs the source line where it is blocked,
 	// and exits. The same limit applies to Start if the shutdown begins while Start is running.
+	//
+	// Stop runs before the Terminate methods of actors. If they need a resource, call Node.Shutdown before releasing it.
 	Stop func(ctx context.Context) error
 
 	// Ready is the program's readiness check. It should return an error while the program is unable to do its work.

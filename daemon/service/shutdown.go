@@ -56,6 +56,7 @@ func newShutdown(ctx context.Context, n *node.Node, drainTime, stopTime time.Dur
 		node:       n,
 	}
 	s.serving, s.cancelServing = context.WithCancel(context.WithoutCancel(ctx))
+	n.Runtime().(interface{ OnSeal(func()) }).OnSeal(s.cancelServing) // in case the program calls Node.Shutdown itself
 	context.AfterFunc(ctx, func() { s.drainEnd() })
 	return s
 }
@@ -68,9 +69,9 @@ func (s *shutdown) timeout(b budget) time.Duration {
 // run lets the calls in progress finish, calls Program.Stop, leaves the cluster, and stops the HTTP server and hooks.
 func (s *shutdown) run() error {
 	s.drain()
+	s.cancelServing()
 	stopErr := s.callStop()
 	leaveErr := Leave(s.node, s.timeout(leaveBudget))
-	s.cancelServing()
 	if s.operations != nil {
 		s.operations.stop(s.timeout(exitBudget))
 	}
@@ -87,7 +88,6 @@ func (s *shutdown) callStop() error {
 	if s.stop == nil {
 		return nil
 	}
-	s.cancelServing()
 	ctx, cancel := context.WithTimeout(context.Background(), s.timeout(s.stopBudget))
 	defer cancel()
 	return safe.Blame("Options.Stop", safe.Run(ctx, func() error { return s.stop(ctx) }))

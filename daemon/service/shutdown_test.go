@@ -118,3 +118,39 @@ func TestSlowDrainDoesNotShortenStopTimeout(t *testing.T) {
 		})
 	}
 }
+
+func TestStartContextIsCanceledBetweenDrainAndLeaving(t *testing.T) {
+	for name, shutDown := range map[string]func(*shutdown) error{
+		"without Stop": (*shutdown).run,
+		"with Stop": func(s *shutdown) error {
+			s.stop = func(context.Context) error { <-s.serving.Done(); return nil }
+			return s.run()
+		},
+		"Stop shuts the node down": func(s *shutdown) error {
+			s.stop = s.node.Shutdown
+			return s.run()
+		},
+		"the program shuts the node down": func(s *shutdown) error { return Leave(s.node, time.Minute) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n, elixir := nodetest.Pair(t)
+				s := newShutdown(t.Context(), n, DrainTime, 0)
+				defer s.cancelServing()
+				require.NoError(t, node.ServeMethods(n, "jobs", node.Methods{
+					"run": func() error { time.Sleep(time.Second); return s.serving.Err() },
+				}))
+				// The shutdown waits for an exported function, as it does for an actor's Terminate.
+				require.NoError(t, n.Export("poller", "run", func() { <-s.serving.Done() }))
+				go n.RPC(t.Context(), n.Name(), "poller", "run", nil) // exits when the node stops
+				call := elixir.Async("jobs", `:run`)
+				synctest.Wait()
+
+				begin := time.Now()
+				require.NoError(t, shutDown(s))
+				require.Less(t, time.Since(begin), 2*time.Second)
+				call.Await().Returns(`:ok`)
+			})
+		})
+	}
+}

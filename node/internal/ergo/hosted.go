@@ -37,6 +37,16 @@ func (r *Runtime) Seal() {
 	r.spawning.Lock()
 	defer r.spawning.Unlock()
 	r.sealed = true
+	if r.onSeal != nil {
+		r.onSeal()
+	}
+}
+
+// OnSeal makes Seal call f, which must not block. It lets package daemon learn that a shutdown has drained the node.
+func (r *Runtime) OnSeal(f func()) {
+	r.spawning.Lock()
+	defer r.spawning.Unlock()
+	r.onSeal = f
 }
 
 // spawn starts a process, and registers it under name unless name is empty.

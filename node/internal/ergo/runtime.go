@@ -49,6 +49,7 @@ type Runtime struct {
 	spawned  atomic.Uint64 // the number of calls to spawn
 	spawning sync.RWMutex  // read-locked to start a process, so that none is started after Seal
 	sealed   bool
+	onSeal   func() // may be nil
 
 	mu       sync.RWMutex
 	kept     map[gen.Atom]*keptProcess
