@@ -21,10 +21,14 @@ import (
 // immediately so that the callers can try another node. Calls to processes fail with noproc, and erpc and rpc calls
 // fail as if the node were down.
 //
-// Drain returns nil when all earlier calls have been answered, the services have handled their earlier messages, and all
-// streams have closed. It returns a context error if ctx is done first, or one second after Config.DrainTime has elapsed.
-// Later event subscriptions, casts from other nodes and local calls are still handled, but Drain doesn't wait for them.
-// It does wait for local casts, because an earlier call may have passed on its work that way.
+// Drain waits until all earlier calls have been answered, the services have handled their earlier messages, and all streams
+// have closed. It then waits for the casts and local calls that services have received in the meantime, and for any that
+// their functions pass on to local services from their own goroutine. It returns a context error if ctx is done first, or
+// one second after Config.DrainTime has elapsed.
+//
+// Anything that arrives later is still handled, but Drain doesn't wait for it, and Shutdown logs a warning for each service
+// whose work it discards. Shutdown does wait for local casts that were sent between Drain and Shutdown. Neither waits for
+// the messages of Ergo actors and mailboxes.
 //
 // Streams are interrupted after Config.StreamDrainTime or Config.DrainTime, but no later than one second before the
 // deadline of ctx: their contexts are canceled, and their consumers receive an error. If neither field is set,
@@ -45,7 +49,7 @@ func (n *Node) Drain(ctx context.Context) error {
 		defer cancel()
 		ctx = limited
 	}
-	return n.processes.Drainer.Drain(ctx, func() bool { return !n.services.Busy() })
+	return n.services.Drain(ctx)
 }
 
 // interruptTime is how long the readers of interrupted streams have to fetch the error.

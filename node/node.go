@@ -309,6 +309,7 @@ func (n *Node) stop(ctx context.Context) error {
 			}
 		}
 		n.ergo.Shutdown(ctx, n.peers.Abort)
+		n.services.Close()
 		n.processes.Drainer.Linger(ctx)
 		n.await(ctx, "connections", func() { n.peers.Close(ctx) })
 	}

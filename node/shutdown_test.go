@@ -149,23 +149,32 @@ func shutDownUnderLoad(t *testing.T, random *rand.Rand) {
 		stopped := time.Now()
 		running.Wait()
 
-		lastWork := began
+		// lastFinish returns when the jobs that arrived before a time had finished.
+		lastFinish := func(before time.Time) time.Time {
+			last := began
+			for _, j := range js.all {
+				if finished := j.finished.Load(); finished != nil && j.sent.Add(delay).Before(before) && finished.After(last) {
+					last = *finished
+				}
+			}
+			return last
+		}
+		earlierDone := lastFinish(began)
 		for _, j := range js.all {
 			what := fmt.Sprintf("%s, sent %v after the drain began", j.kind, j.sent.Sub(began))
-			finished, early := j.finished.Load(), j.sent.Add(delay).Before(began)
+			finished, arrived := j.finished.Load() != nil, j.sent.Add(delay)
 			switch j.kind {
 			case "call", "rpc", "stream":
 				require.Equal(t, j.started.Load(), j.err == nil, "%s: it must succeed or not run: %v", what, j.err)
-				fallthrough
+				require.True(t, finished || !arrived.Before(began), "%s: it was lost", what)
 			case "cast", "local":
-				require.True(t, !early || finished != nil, "%s: it was lost", what)
+				require.True(t, finished || !arrived.Before(earlierDone), "%s: it was lost", what)
 			case "subscribe", "ping":
-				require.True(t, j.err == nil || !j.sent.Add(delay).Before(leaving), "%s: %v", what, j.err)
-			}
-			if finished != nil && !j.sent.After(began) && finished.After(lastWork) {
-				lastWork = *finished
+				require.True(t, j.err == nil || !arrived.Before(leaving), "%s: %v", what, j.err)
 			}
 		}
+		const slack = 150 * time.Millisecond // for requests that follow their monitors, and for streams to close
+		lastWork := lastFinish(lastFinish(began.Add(delay + time.Millisecond)).Add(slack))
 		require.Less(t, stopped.Sub(lastWork)-pause, time.Second)
 		require.NotContains(t, log.String(), "interrupted")
 	})

@@ -344,3 +344,38 @@ func TestStreamOpenedLateInDrainIsInterrupted(t *testing.T) {
 		(<-result).Returns(`{:error, "the node is leaving the cluster"}`)
 	})
 }
+
+func TestDrainInterruptsStreamsOnTime(t *testing.T) {
+	const second = time.Second
+	for name, test := range map[string]struct{ drainTime, streamDrainTime, deadline, want time.Duration }{
+		"DrainTime":                {drainTime: 10 * second, want: 10 * second},
+		"StreamDrainTime":          {drainTime: 10 * second, streamDrainTime: 3 * second, want: 3 * second},
+		"only StreamDrainTime":     {streamDrainTime: 3 * second, want: 3 * second},
+		"longer StreamDrainTime":   {drainTime: 10 * second, streamDrainTime: time.Minute, want: 10 * second},
+		"later deadline":           {drainTime: 10 * second, deadline: time.Minute, want: 10 * second},
+		"a second before deadline": {drainTime: 10 * second, deadline: 8 * second, want: 7 * second},
+		"a quarter of the time":    {deadline: 8 * second, want: 2 * second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n, elixir := nodetest.Pair(t, func(c *node.Config) { c.DrainTime, c.StreamDrainTime = test.drainTime, test.streamDrainTime })
+				interrupted := make(chan time.Time, 1)
+				require.NoError(t, node.ServeMethods(n, "news", node.Methods{"subscribe": func(ctx context.Context) iter.Seq[int] {
+					return func(func(int) bool) { <-ctx.Done(); interrupted <- time.Now() }
+				}}))
+				result := make(chan *nodetest.Result, 1)
+				go func() { result <- elixir.Stream("news", `:subscribe`) }()
+				synctest.Wait()
+				ctx, began := t.Context(), time.Now()
+				if test.deadline != 0 {
+					limited, cancel := context.WithTimeout(ctx, test.deadline)
+					defer cancel()
+					ctx = limited
+				}
+				require.NoError(t, n.Drain(ctx))
+				require.Equal(t, test.want, (<-interrupted).Sub(began))
+				(<-result).Returns(`{:error, "the node is leaving the cluster"}`)
+			})
+		})
+	}
+}

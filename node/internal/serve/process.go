@@ -27,6 +27,8 @@ type serviceProcess struct {
 	ctx    context.Context // canceled when the process exits
 	cancel context.CancelFunc
 
+	discarded sync.Once // see discard
+
 	mu       sync.Mutex
 	schedule schedule
 	received int64 // number of calls and messages received
@@ -60,7 +62,7 @@ func (s *serviceProcess) accept(t *task) bool {
 	s.received++
 	delete(s.latest, t.from())
 	t.alone = s.schedule.running == 0
-	t.late = s.registry.cfg.Processes.Drainer.Draining() && !t.continuesEarlierWork()
+	t.round = s.registry.roundOf(t)
 	if !s.schedule.add(t) {
 		return false
 	}
@@ -69,16 +71,6 @@ func (s *serviceProcess) accept(t *task) bool {
 	}
 	s.startWorkers()
 	return true
-}
-
-// continuesEarlierWork reports whether a drain must wait for a task although it has only just arrived. A call from another
-// node gets this far only if its monitor was accepted before the drain. A local message may come from an earlier call. A
-// local call may too, but then the drain is already waiting for its caller.
-func (t *task) continuesEarlierWork() bool {
-	if t.call != nil {
-		return !t.call.IsLocal()
-	}
-	return t.conn() == nil || t.conn().IsSelf()
 }
 
 // startWorkers starts all runnable tasks and rejects those that the schedule has refused. The caller holds mu.
@@ -114,15 +106,23 @@ func (s *serviceProcess) work(t *task) {
 		process.GrowStack()
 	}
 	for t != nil {
-		if t.call != nil {
-			s.runCall(t)
+		if t.round == late {
+			s.run(t)
 		} else {
-			s.runMessage(t.message)
+			s.runAwaited(t)
 		}
 		if t.inline { // an inline task may be running in the receive loop, which must not run other tasks
 			return
 		}
 		t = s.endAndTakeNext(t)
+	}
+}
+
+func (s *serviceProcess) run(t *task) {
+	if t.call != nil {
+		s.runCall(t)
+	} else {
+		s.runMessage(t.message)
 	}
 }
 
@@ -286,25 +286,6 @@ func (s *serviceProcess) openStreams() []*stream {
 	return slices.Collect(maps.Keys(s.streams))
 }
 
-// busy reports whether the service has work that a drain has to wait for.
-func (s *serviceProcess) busy() bool { return s.unfinished() > 0 }
-
-// unfinished returns the number of running or queued tasks and open streams, not counting late ones.
-func (s *serviceProcess) unfinished() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	n := s.schedule.awaited
-	for st := range s.streams {
-		if st.task.ended && !st.task.late { // a stream that still occupies a worker has already been counted
-			n++
-		}
-	}
-	if !s.schedule.idle() { // a blocked reply no longer counts as a task
-		n = max(n, 1)
-	}
-	return n
-}
-
 // load returns the number of running calls (including open streams), queued calls and queued messages.
 func (s *serviceProcess) load() (running, waiting, messages int) {
 	s.mu.Lock()
@@ -395,14 +376,23 @@ func (s serviceTarget) Ended(reason error) {
 	for _, st := range s.openStreams() {
 		st.interrupt(fmt.Errorf("the service %s has stopped: %s", string(s.name), etf.FormatLimit(process.ReasonTerm(reason), 200)))
 	}
-	s.cancel()
+	s.discarded.Do(s.discard)
 	s.registry.remove(s.serviceProcess)
+}
+
+// discard cancels the running tasks and drops the queued ones. If the node is shutting down, it logs how many there were.
+func (s *serviceProcess) discard() {
 	s.mu.Lock()
+	count := s.schedule.count(late)
 	waiting := s.schedule.clear()
 	s.mu.Unlock()
+	s.cancel()
 	for _, t := range waiting {
 		if t.call != nil {
 			t.call.Drop(nil)
 		}
+	}
+	if cfg := &s.registry.cfg; count > 0 && cfg.Processes.Drainer.Draining() {
+		cfg.Logger.Warn("work discarded at shutdown", "service", string(s.name), "count", count)
 	}
 }

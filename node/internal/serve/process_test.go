@@ -51,6 +51,6 @@ func TestFinishedRequestsAreGarbageCollected(t *testing.T) {
 	close(proceed)
 	require.Eventually(t, func() bool {
 		runtime.GC()
-		return !s.busy() && !slices.ContainsFunc(requests, func(p weak.Pointer[[100]byte]) bool { return p.Value() != nil })
+		return s.unfinished() == 0 && !slices.ContainsFunc(requests, func(p weak.Pointer[[100]byte]) bool { return p.Value() != nil })
 	}, 10*time.Second, time.Millisecond)
 }

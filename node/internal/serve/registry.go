@@ -3,7 +3,7 @@
 //
 // A call arrives at serviceTarget.Call (process.go), and waits in the schedule (schedule.go) for a worker. The worker
 // decodes the request (service.go, or dispatch.go for a service with several functions), passes it to Config.Invoke,
-// and replies.
+// and replies. drain.go decides which calls and messages a shutdown waits for.
 //
 // A function that returns a stream (download.go) or takes one (upload.go) gets its own process (stream.go). The state
 // machine of a stream is in streamcore.go, downloadcore.go and uploadcore.go. budget.go enforces the limits that all
@@ -52,6 +52,8 @@ type Registry struct {
 	streams  streamBudget
 	rejected atomic.Uint64
 	shutdown atomic.Pointer[error] // the argument of InterruptStreams; nil until that is called
+	drains   atomic.Int32          // number of Drain calls in progress
+	cutoff   atomic.Bool           // a drain has finished the earlier work, so new tasks are late
 
 	mu    sync.Mutex
 	all   map[*serviceProcess]struct{}
@@ -109,31 +111,6 @@ func (r *Registry) InterruptStreams(why error) {
 			st.shutDown(why)
 		}
 	}
-}
-
-// Busy reports whether any service has work that a drain has to wait for.
-func (r *Registry) Busy() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for s := range r.all {
-		if s.busy() {
-			return true
-		}
-	}
-	return false
-}
-
-// Unfinished counts the calls, messages and streams that a drain has to wait for, by service. It omits idle services.
-func (r *Registry) Unfinished() map[string]int {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	counts := make(map[string]int)
-	for s := range r.all {
-		if n := s.unfinished(); n > 0 {
-			counts[string(s.name)] += n
-		}
-	}
-	return counts
 }
 
 // find returns a service by name, or nil.

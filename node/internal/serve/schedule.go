@@ -24,7 +24,8 @@ type schedule struct {
 	pool              // the workers shared by all functions without dedicated workers
 	functions []*pool // the pools of functions with dedicated workers
 	maxMemory int     // maximum queued bytes
-	awaited   int     // number of running or queued tasks that are not late
+
+	tasks [late + 1]int // number of running or queued tasks in each round
 
 	inboxBusy bool            // a task from the inbox is running
 	inbox     backlog         // tasks that must start in arrival order
@@ -57,7 +58,7 @@ type task struct {
 	pool    *pool // nil if the task uses the service's shared workers
 	inline  bool  // see startInline
 	alone   bool  // no shared worker was busy when the task arrived
-	late    bool  // the task arrived during a drain, which doesn't wait for it
+	round   round // decides whether a drain waits for the task
 
 	ctx    context.Context // nil for a message; canceled when the caller is gone or the service stops
 	cancel context.CancelFunc
@@ -152,9 +153,7 @@ func (s *schedule) add(t *task) bool {
 	if t.call == nil {
 		s.pending[t.from()]++
 	}
-	if !t.late {
-		s.awaited++
-	}
+	s.tasks[t.round]++
 	return true
 }
 
@@ -280,9 +279,7 @@ func (s *schedule) end(t *task) {
 
 // done records that a task has left the schedule. A message then no longer blocks later calls from its sender.
 func (s *schedule) done(t *task) {
-	if !t.late {
-		s.awaited--
-	}
+	s.tasks[t.round]--
 	if t.call != nil {
 		return
 	}
@@ -407,6 +404,14 @@ func (s *schedule) calls() (n int) {
 	return n
 }
 
+// count returns the number of running or queued tasks in all rounds up to last.
+func (s *schedule) count(last round) (n int) {
+	for _, tasks := range s.tasks[:last+1] {
+		n += tasks
+	}
+	return n
+}
+
 // size returns the total size of the queued tasks in bytes.
 func (s *schedule) size() int {
 	size := s.inbox.size + s.laneBytes
@@ -415,9 +420,6 @@ func (s *schedule) size() int {
 	}
 	return size
 }
-
-// idle reports whether there are no blocked replies, and no running or queued tasks other than late ones.
-func (s *schedule) idle() bool { return s.awaited == 0 && len(s.lanes) == 0 }
 
 // backlog is a FIFO queue of tasks. The zero value is empty.
 type backlog struct {

@@ -79,6 +79,9 @@ func TestScheduleKeepsOrder(t *testing.T) {
 	}
 }
 
+// idle reports whether there are no blocked replies, and no running or queued tasks.
+func (s *schedule) idle() bool { return s.count(late) == 0 && len(s.lanes) == 0 }
+
 type scheduleScript struct {
 	schedule schedule
 	pool     *pool

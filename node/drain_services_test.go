@@ -1,0 +1,209 @@
+package node_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"ergo.services/ergo/gen"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"gonode/node"
+	"gonode/node/nodetest"
+)
+
+const (
+	reportTime = time.Second
+	recordTime = 100 * time.Millisecond
+)
+
+// auditedNode is a node with a call in progress that takes reportTime. Its service "audit" takes recordTime for each record.
+type auditedNode struct {
+	*node.Node
+	elixir   *nodetest.Peer
+	log      strings.Builder
+	recorded atomic.Int64
+}
+
+// auditServices are the ways to start the service "audit".
+var auditServices = map[string]func(*node.Node, func(context.Context)) error{
+	"methods": func(n *node.Node, record func(context.Context)) error {
+		return node.ServeMethods(n, "audit", node.Methods{"record": record})
+	},
+	"one worker": func(n *node.Node, record func(context.Context)) error {
+		return node.ServeMethods(n, "audit", node.Methods{"record": record}, node.Workers(1))
+	},
+	"dedicated worker": func(n *node.Node, record func(context.Context)) error {
+		return node.ServeMethods(n, "audit", node.Methods{"record": node.Method{Func: record, Workers: 1}})
+	},
+	"inline function": func(n *node.Node, record func(context.Context)) error {
+		return node.Serve(n, "audit", func(ctx context.Context, _ any) (any, error) { record(ctx); return nil, nil },
+			node.Inline(), node.OnMessage(func(ctx context.Context, _ any) { record(ctx) }))
+	},
+}
+
+// auditSenders are the ways to request a record without waiting for it.
+var auditSenders = map[string]func(*auditedNode){
+	"remote cast": func(a *auditedNode) { a.elixir.Cast("audit", `:record`) },
+	"local cast":  func(a *auditedNode) { _ = a.cast("audit", "record") },
+	"local call": func(a *auditedNode) {
+		go a.Call(context.Background(), gen.Atom("audit"), gen.Atom("record"), nil) // exits when the node stops
+	},
+	"forwarded cast": func(a *auditedNode) { a.elixir.Cast("front", `:forward`) },
+}
+
+func startAudited(t *testing.T, service string, drainTime time.Duration) *auditedNode {
+	a := new(auditedNode)
+	a.Node, a.elixir = nodetest.Pair(t, warningsTo(&a.log), func(c *node.Config) { c.DrainTime = drainTime })
+	require.NoError(t, auditServices[service](a.Node, func(ctx context.Context) {
+		select {
+		case <-time.After(recordTime):
+			a.recorded.Add(1)
+		case <-ctx.Done():
+		}
+	}))
+	require.NoError(t, node.ServeMethods(a.Node, "front", node.Methods{
+		"report":  func() { time.Sleep(reportTime) },
+		"forward": func() { _ = a.cast("audit", "record") },
+	}))
+	a.elixir.Async("front", `:report`)
+	synctest.Wait()
+	return a
+}
+
+func (a *auditedNode) cast(service, function gen.Atom) error {
+	return a.Cast(context.Background(), service, function)
+}
+
+// sendAfter sends count requests after a delay.
+func (a *auditedNode) sendAfter(delay time.Duration, count int, send func(*auditedNode)) {
+	time.AfterFunc(delay, func() {
+		for range count {
+			send(a)
+		}
+	})
+}
+
+// stop shuts the node down in two steps, as a program does, and returns how long that took.
+func (a *auditedNode) stop(t *testing.T) time.Duration {
+	began := time.Now()
+	_ = a.Drain(t.Context()) // Shutdown logs a timeout
+	require.NoError(t, a.Shutdown(t.Context()))
+	return time.Since(began)
+}
+
+func TestDrainFinishesWhatServicesReceiveDuringEarlierWork(t *testing.T) {
+	for service := range auditServices {
+		for sender, send := range auditSenders {
+			t.Run(service+"/"+sender, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					a := startAudited(t, service, time.Minute)
+					a.sendAfter(reportTime-recordTime/2, 40, send)
+					require.Less(t, a.stop(t), reportTime+40*recordTime+time.Second/2)
+					require.EqualValues(t, 40, a.recorded.Load())
+					require.Empty(t, a.log.String())
+				})
+			})
+		}
+	}
+}
+
+func TestSteadySenderDoesNotProlongDrain(t *testing.T) {
+	for sender, send := range auditSenders {
+		t.Run(sender, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				a := startAudited(t, "one worker", time.Minute)
+				const interval = recordTime/2 + time.Millisecond // the service can't keep up
+				for i := range 100 {
+					a.sendAfter(time.Duration(i)*interval, 1, send)
+				}
+				const inTime = reportTime/interval + 1
+				require.Less(t, a.stop(t), inTime*recordTime+time.Second/2)
+				require.GreaterOrEqual(t, a.recorded.Load(), int64(inTime))
+				require.Regexp(t, `^\S+ level=WARN msg="work discarded at shutdown" service=audit count=\d+\n$`, a.log.String())
+			})
+		})
+	}
+}
+
+func TestShutdownLogsHowMuchWorkItDiscards(t *testing.T) {
+	for name, test := range map[string]struct{ drainTime, secondBatch time.Duration }{
+		"too late":           {time.Minute, 2 * reportTime},
+		"drain_time expires": {2 * reportTime, reportTime / 2},
+	} {
+		for sender, send := range auditSenders {
+			t.Run(name+"/"+sender, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					a := startAudited(t, "one worker", test.drainTime)
+					a.sendAfter(reportTime/3, 30, send)
+					a.sendAfter(test.secondBatch, 10, send)
+					a.stop(t)
+					require.Equal(t, 1, strings.Count(a.log.String(), "discarded"), a.log.String())
+					require.Contains(t, a.log.String(), fmt.Sprintf("service=audit count=%d\n", 40-a.recorded.Load()))
+				})
+			})
+		}
+	}
+}
+
+func TestDrainFollowsWorkFromServiceToService(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := startAudited(t, "methods", time.Minute)
+		step := func(next func() error) func() {
+			return func() { time.Sleep(reportTime); assert.NoError(t, next()) }
+		}
+		require.NoError(t, node.ServeMethods(a.Node, "steps", node.Methods{
+			"first":  step(func() error { return a.cast("steps", "second") }),
+			"second": step(func() error { return a.Call(t.Context(), gen.Atom("last"), gen.Atom("third"), nil) }),
+		}))
+		require.NoError(t, node.ServeMethods(a.Node, "last", node.Methods{
+			"third": step(func() error { return a.cast("audit", "record") }),
+		}))
+		time.AfterFunc(reportTime/2, func() { a.elixir.Cast("steps", `:first`) })
+		a.stop(t)
+		require.EqualValues(t, 1, a.recorded.Load())
+		require.Empty(t, a.log.String())
+	})
+}
+
+// A program's Options.Stop runs between Drain and Shutdown.
+func TestShutdownFinishesLocalCastsThatFollowDrain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := startAudited(t, "methods", time.Minute)
+		require.NoError(t, a.Drain(t.Context()))
+		for range 10 {
+			require.NoError(t, a.cast("audit", "record"))
+		}
+		require.NoError(t, a.Shutdown(t.Context()))
+		require.EqualValues(t, 10, a.recorded.Load())
+	})
+}
+
+func TestIdleNodeStopsAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := startAudited(t, "methods", time.Minute)
+		time.Sleep(2 * reportTime)
+		require.Less(t, a.stop(t), 10*time.Millisecond)
+		require.Empty(t, a.log.String())
+	})
+}
+
+// A caller may have picked the node just before an OnDrain hook removed it from its process groups.
+func TestDrainAcceptsCallsBrieflyAfterItsHooks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := startAudited(t, "methods", time.Minute)
+		left := make(chan struct{})
+		a.OnDrain(func() { time.Sleep(time.Second); close(left) })
+		go a.Drain(t.Context()) // exits before the node has stopped
+		<-left
+		time.Sleep(90 * time.Millisecond)
+		a.elixir.Call("front", `:forward`).Returns(`:ok`)
+		time.Sleep(20 * time.Millisecond)
+		a.elixir.Call("front", `:forward`).Exits(`:noproc`)
+	})
+}
