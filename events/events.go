@@ -21,8 +21,8 @@ package events
 import "time"
 
 // An Event is a [NodeUp], [NodeDown], [Synced] or [Skipped]. With the [Discovery] option, it can also be a
-// [Decision], [StrategyFailed] or [StrategyRecovered]. More types may be added in the future, so subscribers
-// should ignore those that they do not know.
+// [Decision], [StrategyFailed] or [StrategyRecovered], and with the [Problems] option a [Problem]. More types may be
+// added in the future, so subscribers should ignore those that they do not know.
 //
 // Every event has a Seq field. A Hub numbers the events that it publishes consecutively, starting at 1.
 type Event interface{ event() }
@@ -81,7 +81,7 @@ type Skipped struct {
 // Decision reports what discovery did about a node or a source of nodes, and why.
 type Decision struct {
 	// Kind is one of the Kind constants in package strategy/engine, such as "wanted", "failed" or "pruned". The server
-	// in package daemon/admin also publishes decisions of the kinds "problem" and "solved".
+	// in package daemon/admin also publishes decisions of the kinds "problem" and "solved"; see [Problem].
 	Kind   string `json:"kind"`
 	Node   string `json:"node,omitempty"`   // empty if the decision is about a source
 	Peer   string `json:"peer,omitempty"`   // the other node, if the decision is about a pair
@@ -108,6 +108,21 @@ func (d Decision) String() string {
 		text += ": " + d.Reason
 	}
 	return text
+}
+
+// Problem reports that the health checks have found a problem, that a problem has become bad, or that it has ended.
+// Subscribers without the [Problems] option receive only its Decision.
+type Problem struct {
+	Decision // Kind is "problem" or "solved", and Reason describes the problem
+
+	// ID is the same for all events of a problem. It depends only on what the problem is about, so all nodes that report
+	// the problem use the same ID.
+	ID string
+
+	Type   string // the kind of the problem, such as "missing" or "mailbox"
+	Level  string // "warn" or "bad": the highest level that the problem has reached
+	Cause  string
+	Remedy string
 }
 
 // StrategyFailed reports that a source of nodes failed, returned a partial result, or suddenly listed far
@@ -139,7 +154,7 @@ func (StrategyRecovered) event() {}
 // isDiscovery reports whether ev is delivered only to subscriptions with the Discovery option.
 func isDiscovery(ev Event) bool {
 	switch ev.(type) {
-	case Decision, StrategyFailed, StrategyRecovered:
+	case Decision, Problem, StrategyFailed, StrategyRecovered:
 		return true
 	}
 	return false
@@ -164,6 +179,8 @@ func stamp(ev Event) (seq uint64, at time.Time) {
 	case NodeDown:
 		return ev.Seq, ev.Time
 	case Decision:
+		return ev.Seq, ev.Time
+	case Problem:
 		return ev.Seq, ev.Time
 	case StrategyFailed:
 		return ev.Seq, ev.Time

@@ -64,6 +64,9 @@ func (h *Hub) publish(ev Event) (notify []func()) {
 	case Decision:
 		h.stamp(&e.Seq, &e.Time)
 		ev = e
+	case Problem:
+		h.stamp(&e.Seq, &e.Time)
+		ev = e
 	case StrategyFailed:
 		h.stamp(&e.Seq, &e.Time)
 		ev = e

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -430,4 +431,34 @@ func TestVisitorEventsRequireOption(t *testing.T) {
 	}
 	require.True(t, h.Subscribe(t.Context(), Since(0)).Resumed())
 	require.False(t, h.Subscribe(t.Context(), Since(0), Visitors()).Resumed())
+}
+
+func TestProblemsAreDecisionsWithoutTheOption(t *testing.T) {
+	var hub Hub
+	plain, detailed := hub.Subscribe(t.Context(), Discovery()), hub.Subscribe(t.Context(), Problems())
+	want := Problem{Decision: Decision{Kind: "problem", Seq: 1, Time: time.Unix(1, 0)}, ID: "1"}
+	hub.Publish(want)
+	hub.Close()
+	require.Equal(t, []Event{want.Decision}, slices.Collect(plain.All())[1:])
+	require.Equal(t, []Event{want}, slices.Collect(detailed.All())[1:])
+}
+
+func TestSlowSubscriberKeepsLatestProblems(t *testing.T) {
+	var hub Hub
+	sub := hub.Subscribe(t.Context(), Problems(), Buffer(4))
+	for i := range 100 {
+		hub.Publish(Problem{ID: fmt.Sprint(i)})
+	}
+	for range 100 {
+		hub.Publish(Decision{})
+	}
+	require.LessOrEqual(t, sub.Queued(), 5)
+	hub.Close()
+	var ids []string
+	for ev := range sub.All() {
+		if p, ok := ev.(Problem); ok {
+			ids = append(ids, p.ID)
+		}
+	}
+	require.Equal(t, []string{"98", "99"}, ids)
 }

@@ -2,9 +2,10 @@ package events
 
 import "slices"
 
-// queue holds the events that a subscriber hasn't read yet. When it overflows, it drops discovery events first, and then
-// each NodeUp together with the NodeDown that follows it. This leaves at most two events per node, so the subscriber still
-// sees NodeUp and NodeDown alternate, and learns the latest state of each node. Initial events are never dropped.
+// queue holds the events that a subscriber hasn't read yet. When it overflows, it drops discovery events first, except for
+// the latest problems, and then each NodeUp together with the NodeDown that follows it. This leaves at most two events per
+// node, so the subscriber still sees NodeUp and NodeDown alternate, and learns the latest state of each node. Initial
+// events are never dropped.
 type queue struct {
 	events  []Event
 	initial int // the number of initial events, which are at the front
@@ -64,9 +65,11 @@ func (q *queue) clear() {
 
 // shrink drops events as described in the comment on the queue type.
 func (q *queue) shrink() {
-	events := q.events[q.initial:]
-	for i, ev := range events {
-		if isDiscovery(ev) {
+	events, room := q.events[q.initial:], q.buffer/2
+	for i, ev := range slices.Backward(events) {
+		if _, isProblem := ev.(Problem); isProblem && room > 0 {
+			room--
+		} else if isDiscovery(ev) {
 			q.drop(events, i)
 		}
 	}

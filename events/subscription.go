@@ -33,6 +33,12 @@ func Discovery() Option {
 	return func(s *Subscription) { s.discovery = true }
 }
 
+// Problems is like [Discovery], but delivers a [Problem] instead of each Decision of the kind "problem" or "solved". If
+// the subscriber is too slow, the latest problems are kept, up to half of the buffer.
+func Problems() Option {
+	return func(s *Subscription) { s.discovery, s.problems = true, true }
+}
+
 // Visitors also subscribes to the NodeUp and NodeDown events of visitors. A visitor is a short-lived hidden
 // node that asked this node to assign it a name. Examples are health checks that run gonode ping, most other
 // gonode commands, and Erlang nodes started with -sname undefined.
@@ -81,6 +87,7 @@ type Subscription struct {
 	hub       *Hub
 	notify    func()
 	discovery bool
+	problems  bool
 	visitors  bool
 	since     *uint64
 	recent    bool
@@ -141,6 +148,9 @@ func (s *Subscription) take() (Event, <-chan struct{}, error) {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
 	if ev := s.queue.pop(); ev != nil {
+		if p, ok := ev.(Problem); ok && !s.problems {
+			ev = p.Decision
+		}
 		return ev, nil, nil
 	}
 	if s.err != nil {

@@ -77,7 +77,7 @@ func (s *Server) subscriptionOptions(r *http.Request) (opts []events.Option, res
 			return nil, false, fmt.Errorf("unknown event %q: want all, %s", kind, strings.Join(eventjson.Selectable(), ", "))
 		}
 		if !eventjson.IsNode(kind) {
-			opts = append(opts, events.Discovery())
+			opts = append(opts, events.Problems())
 		}
 	}
 	id := cmp.Or(r.Header.Get("Last-Event-ID"), r.URL.Query().Get("since"))

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"gonode/events"
 	"gonode/internal/format/eventjson"
@@ -51,7 +52,7 @@ func (s *Server) discovers() bool {
 	return false
 }
 
-// report publishes an event for each new or resolved problem, and updates the problem counts for the metrics.
+// report publishes an event for each problem that has begun, become bad or ended, and updates the problem counts for the metrics.
 func (s *Server) report() {
 	s.reporting.Lock()
 	defer s.reporting.Unlock()
@@ -66,7 +67,10 @@ func (s *Server) report() {
 	s.mu.Unlock()
 	begun, ended := s.survey.Track(found)
 	for i, p := range slices.Concat(begun, ended) {
-		event := events.Decision{Kind: eventjson.Problem, Reason: p.Text}
+		event := events.Problem{
+			Decision: events.Decision{Kind: eventjson.Problem, Reason: p.Text},
+			ID:       p.ID, Type: p.Kind, Level: p.Level, Cause: p.Why, Remedy: strings.Join(append([]string{p.Fix}, p.Run...), "\n"),
+		}
 		if i >= len(begun) {
 			event.Kind = eventjson.Solved
 		}

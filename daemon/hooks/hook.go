@@ -39,7 +39,10 @@ type Hook struct {
 	Queue       int           // maximum number of waiting events, beyond which some are skipped; 0 means 1024
 
 	SecretFile string // file with the webhook signing key; read for each request, so the key can be rotated
-	Retries    int    // maximum number of retries per webhook request; 0 means 4, negative means none
+
+	// Retries is the maximum number of retries per webhook request; 0 means 4, and negative means none. With the default of
+	// 4, problem and solved events are retried for at least five minutes.
+	Retries int
 }
 
 // Input selects the standard input of a program.
@@ -224,7 +227,7 @@ func (f Filter) match(ev eventjson.Event) (eventjson.Event, bool) {
 	})
 }
 
-// NeedsHealthChecks reports whether f names problem or solved, which occur only while the health checks run.
+// NeedsHealthChecks reports whether f names events about problems, which occur only while the health checks run.
 func (f Filter) NeedsHealthChecks() bool {
 	return slices.ContainsFunc(f, func(item string) bool {
 		kind, _, _ := strings.Cut(item, ":")

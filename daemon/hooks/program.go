@@ -31,6 +31,7 @@ func (h *activeHook) environment(ev eventjson.Event, members int) []string {
 		"REASON": text(ev.Reason),
 		"ERROR":  ev.Error, "CREATION": text(ev.Creation), "CONNECTION_ID": text(ev.ConnectionID),
 		"KIND": ev.Kind, "SOURCE": ev.Source, "TEXT": ev.Text,
+		"ID": ev.ID, "PROBLEM": ev.Problem, "LEVEL": ev.Level, "CAUSE": ev.Cause, "REMEDY": ev.Remedy,
 	} {
 		// The value may come from another node. Make it a valid environment variable: remove NUL bytes and limit its length.
 		value = strings.ReplaceAll(value, "\x00", "")

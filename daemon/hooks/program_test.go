@@ -98,7 +98,8 @@ func TestProgramReceivesEventInEnvironmentAndOnStdin(t *testing.T) {
 	all := func(values map[string]string) string {
 		var b strings.Builder
 		fmt.Fprintf(&b, "GONODE_EVENT=%s\n", values["EVENT"])
-		const names = "CONNECTION_ID CREATION ERROR HIDDEN HOOK INITIAL KIND MEMBERS NODE REASON SELF SEQ SOURCE TEXT TIME"
+		const names = "CAUSE CONNECTION_ID CREATION ERROR HIDDEN HOOK ID INITIAL KIND LEVEL MEMBERS NODE PROBLEM REASON REMEDY SELF SEQ " +
+			"SOURCE TEXT TIME"
 		for name := range strings.FieldsSeq(names) {
 			fmt.Fprintf(&b, "GONODE_EVENT_%s=%s\n", name, values[name])
 		}
@@ -107,9 +108,9 @@ func TestProgramReceivesEventInEnvironmentAndOnStdin(t *testing.T) {
 	const stamp = "2026-05-04T03:02:01Z"
 	requireFile(t, filepath.Join(dir, "nodeup"), all(map[string]string{
 		"CONNECTION_ID": "8", "CREATION": "7", "EVENT": "nodeup", "HIDDEN": "true", "HOOK": "it", "INITIAL": "false",
-		"MEMBERS": "0", "NODE": "a@h", "SELF": "go@h", "SEQ": "1", "TIME": stamp,
+		"MEMBERS": "0", "NODE": "a@h", "SELF": "go@h", "SEQ": "1", "TIME": stamp, "TEXT": "a@h is up",
 	})+`in: {"v":1,"time":"2026-05-04T03:02:01Z","event":"nodeup","self":"go@h","seq":1,"node":"a@h","hidden":true,`+
-		`"initial":false,"creation":7,"connection_id":8}`+"\n")
+		`"initial":false,"creation":7,"connection_id":8,"text":"a@h is up"}`+"\n")
 	requireFile(t, filepath.Join(dir, "decision"), all(map[string]string{
 		"EVENT": "decision", "HOOK": "it", "MEMBERS": "0", "NODE": "a@h", "SELF": "go@h", "SEQ": "3", "TIME": stamp,
 		"KIND": "failed", "SOURCE": "dns", "TEXT": "failed a@h (dns): no", "REASON": "no",

@@ -39,6 +39,7 @@ type activeHook struct {
 	client *http.Client
 	pause  web.RetryAfter
 	sub    atomic.Pointer[events.Subscription]
+	open   context.Context // canceled when the hub is closed, or when the context of Run is done
 
 	ok, failed, timedOut, retries, skipped atomic.Uint64
 	busy                                   atomic.Int64
@@ -70,9 +71,18 @@ func (r *Runner) Run(ctx context.Context) error {
 	}
 	var workers sync.WaitGroup // all workers exit before Run returns
 	for _, h := range r.hooks {
-		sub := r.cfg.Hub.Subscribe(ctx, h.options()...)
+		open, cancel := context.WithCancel(ctx)
+		defer cancel()
+		checkHub := func() {
+			if sub := h.sub.Load(); sub != nil && sub.Err() != nil {
+				cancel()
+			}
+		}
+		sub := r.cfg.Hub.Subscribe(ctx, append(h.options(), events.Notify(checkHub))...)
 		defer sub.Close()
+		h.open = open
 		h.sub.Store(sub)
+		checkHub() // the hub may have closed already
 		for range h.Concurrency {
 			workers.Go(func() { h.work(ctx, sub) })
 		}
@@ -98,7 +108,7 @@ func (h *activeHook) options() []events.Option {
 	// Since(0) replays earlier events, so the hook also runs for nodes that connected before it subscribed.
 	opts := []events.Option{events.Buffer(h.Queue), events.Since(0)}
 	if h.Events.discovery() {
-		opts = append(opts, events.Discovery())
+		opts = append(opts, events.Problems())
 	}
 	return opts
 }

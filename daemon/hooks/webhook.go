@@ -12,6 +12,8 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"regexp"
+	"strings"
 	"time"
 
 	"gonode/internal/format/eventjson"
@@ -23,8 +25,10 @@ import (
 const (
 	firstRetry  = 500 * time.Millisecond // the delay doubles with each retry, with 20 % jitter
 	maxRetry    = 30 * time.Second
-	maxResponse = 64 << 10 // read up to this much of a response body, so that the connection can be reused
-	minSecret   = 16       // bytes
+	problemTime = 5 * time.Minute // problems are retried for at least this long
+	maxQuote    = 200             // the number of characters of a refusal that are logged
+	maxResponse = 64 << 10        // read up to this much of a response body, so that the connection can be reused
+	minSecret   = 16              // bytes
 	maxSecret   = 1 << 20
 )
 
@@ -43,15 +47,21 @@ func newClient() *http.Client {
 
 // post sends ev to the webhook. It retries temporary failures with increasing delays.
 func (h *activeHook) post(ctx context.Context, ev eventjson.Event) error {
+	ev.Text = withoutMentions(ev.Text)
 	body := ev.JSON()
 	pause := firstRetry
+	waiting, until := ctx, time.Time{}
+	if eventjson.IsProblem(ev.Kind) && h.Retries == DefaultRetries {
+		// A page must outlast a restart of the receiver. A shutdown doesn't wait for that, and makes one last attempt.
+		waiting, until = h.open, time.Now().Add(problemTime)
+	}
 	for attempt := 0; ; attempt++ {
-		h.pause.Wait(ctx) // wait if any worker has received a Retry-After header
+		h.pause.Wait(waiting) // wait if any worker has received a Retry-After header
 		after, err := h.attempt(ctx, ev, body)
 		if err == nil {
 			return nil
 		}
-		if after < 0 || attempt >= h.Retries || ctx.Err() != nil {
+		if after < 0 || attempt >= h.Retries && time.Now().After(until) || waiting.Err() != nil {
 			return fmt.Errorf("%w (attempt %d)", err, attempt+1)
 		}
 		wait := max(after, pace.Jitter(pause))
@@ -62,10 +72,21 @@ func (h *activeHook) post(ctx context.Context, ev eventjson.Event) error {
 			level = slog.LevelWarn
 		}
 		h.log().Log(ctx, level, "retrying hook", "hook", h.Name, "delay", wait, "error", err)
-		if !pace.Sleep(ctx, wait) {
+		if pace.Sleep(waiting, wait); ctx.Err() != nil {
 			return fmt.Errorf("%w (attempt %d)", err, attempt+1)
 		}
 	}
+}
+
+// mention matches the start of what Slack or Mattermost may take for a mention: <!channel>, <@U123>, an @ that begins a
+// word, and a character reference such as &#64;, which Mattermost decodes first. The @ in a node name is harmless.
+var mention = regexp.MustCompile(`<[!#@]|&#|&\w+;|\B@|_@`)
+
+var mentionEscaper = strings.NewReplacer("<", "&lt;", "&", "&amp;", "@", "@\u200b") // the last is a zero-width space
+
+// withoutMentions keeps text from the cluster from notifying the users of a chat. It leaves all other text unchanged.
+func withoutMentions(text string) string {
+	return mention.ReplaceAllStringFunc(text, mentionEscaper.Replace)
 }
 
 // attempt sends one request. It returns the minimum delay before a retry, which is negative if a retry is pointless.
@@ -93,19 +114,35 @@ func (h *activeHook) attempt(ctx context.Context, ev eventjson.Event, body []byt
 		return 0, h.postError(ctx, err)
 	}
 	defer resp.Body.Close()
-	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, maxResponse))
 	return h.checkResponse(resp)
 }
 
 // checkResponse returns the retry delay and the error for resp, with the same meaning as in [activeHook.attempt].
 func (h *activeHook) checkResponse(resp *http.Response) (after time.Duration, err error) {
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxResponse))
 	switch code := resp.StatusCode; {
 	case code >= 200 && code < 300:
 		return 0, nil
 	case code == http.StatusTooManyRequests, code == http.StatusRequestTimeout, code >= 500:
-		return h.pause.Read(resp), fmt.Errorf("the webhook returned %s", resp.Status)
+		return h.pause.Read(resp), refusal(resp, string(body))
 	}
-	return -1, fmt.Errorf("the webhook returned %s", resp.Status)
+	return -1, refusal(resp, string(body))
+}
+
+// refusal returns an error with the start of a response. Error pages often repeat the URL, so it removes the parts of the
+// URL that are long enough to be a secret.
+func refusal(resp *http.Response, body string) error {
+	const minToken = 8
+	u := resp.Request.URL
+	for part := range strings.FieldsFuncSeq(u.RequestURI()+"/"+u.Path, func(r rune) bool { return strings.ContainsRune("/?&=", r) }) {
+		if len(part) >= minToken {
+			body = strings.ReplaceAll(body, part, "***")
+		}
+	}
+	if body = strings.TrimSpace(body); body == "" {
+		return fmt.Errorf("the webhook returned %s", resp.Status)
+	}
+	return fmt.Errorf("the webhook returned %s: %.*q", resp.Status, maxQuote, body)
 }
 
 // postError returns err without the URL, which may contain a secret.

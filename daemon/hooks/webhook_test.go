@@ -130,6 +130,16 @@ func (p pipes) dial(context.Context, string, string) (net.Conn, error) {
 // waits for the response, and then publishes any additional events that it is given.
 func postInBubble(t *testing.T, handler http.Handler, h Hook, others ...events.Event) (Stats, *fixture) {
 	t.Helper()
+	return runInBubble(t, handler, h, func(r *fixture) {
+		for _, ev := range others {
+			r.hub.Publish(ev)
+		}
+	})
+}
+
+// runInBubble is like postInBubble, but calls f instead of publishing the additional events.
+func runInBubble(t *testing.T, handler http.Handler, h Hook, f func(*fixture)) (Stats, *fixture) {
+	t.Helper()
 	network := make(pipes)
 	server := &http.Server{Handler: handler}
 	go server.Serve(network) // exits when the server is closed
@@ -143,9 +153,7 @@ func postInBubble(t *testing.T, handler http.Handler, h Hook, others ...events.E
 	done := make(chan error, 1)
 	go func() { done <- r.Run(t.Context()) }() // exits when the hub is closed
 	synctest.Wait()
-	for _, ev := range others {
-		r.hub.Publish(ev)
-	}
+	f(r)
 	r.hub.Close()
 	require.NoError(t, <-done)
 	synctest.Wait() // let dials finish; a dial continues even if its request is sent over another connection
@@ -223,4 +231,119 @@ func TestWebhookReadsOnlyStartOfEndlessResponse(t *testing.T) {
 	r := runHooks(t, t.Context(), Hook{URL: server.URL})
 	r.hub.Publish(events.NodeUp{Node: "a@h"})
 	require.EqualValues(t, 1, r.finish(t)[0].OK)
+}
+
+func problem(kind, id, level string) events.Problem {
+	return events.Problem{Decision: events.Decision{Kind: kind, Node: "a@h"}, ID: id, Level: level}
+}
+
+// outage is a receiver that fails until a certain time, and then records the events that it accepts.
+type outage struct {
+	end time.Time
+
+	mu       sync.Mutex
+	accepted []string
+}
+
+func (o *outage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var ev struct{ Event, ID string }
+	if json.NewDecoder(r.Body).Decode(&ev) != nil || time.Now().Before(o.end) {
+		w.WriteHeader(http.StatusBadGateway)
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.accepted = append(o.accepted, ev.Event+" "+ev.ID)
+}
+
+func TestProblemsOutlastOutageOfReceiver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		receiver := &outage{end: time.Now().Add(5 * time.Minute)}
+		st, _ := runInBubble(t, receiver, Hook{Events: Filter{"problem", "solved"}}, func(r *fixture) {
+			hub := &r.hub
+			hub.Publish(problem("problem", "1", "bad"))
+			hub.Publish(problem("problem", "2", "warn"))
+			hub.Publish(problem("solved", "1", "bad"))
+			for range 10 * DefaultQueue { // a deployment must not push the problems out of the queue
+				hub.Publish(events.Decision{Kind: "wanted"})
+			}
+			time.Sleep(6 * time.Minute)
+		})
+		require.Equal(t, []string{"problem 1", "problem 2", "solved 1"}, receiver.accepted)
+		require.Zero(t, st.Failed)
+	})
+}
+
+func TestRetriesOfProblemsEnd(t *testing.T) {
+	for name, c := range map[string]struct {
+		hook   Hook
+		wait   time.Duration
+		failed uint64 // before the shutdown
+	}{
+		"at a shutdown":            {Hook{}, time.Minute, 0},
+		"after five minutes each":  {Hook{}, 12 * time.Minute, 2},
+		"after an explicit number": {Hook{Retries: 2}, time.Minute, 2},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var closed time.Time
+			c.hook.Events = Filter{"problem"}
+			var before Stats
+			st, _ := runInBubble(t, &receiver{codes: []int{500}}, c.hook, func(r *fixture) {
+				r.hub.Publish(problem("problem", "1", "bad"))
+				r.hub.Publish(problem("problem", "2", "bad"))
+				time.Sleep(c.wait)
+				before, closed = r.Stats()[0], time.Now()
+			})
+			require.Equal(t, c.failed, before.Failed, name)
+			require.EqualValues(t, 2, st.Failed, name)
+			require.Zero(t, time.Since(closed), name)
+		})
+	}
+}
+
+func TestHookCanSelectOnlyBadProblems(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, err := Parse("bad_problem:a@*=http://receiver/")
+		require.NoError(t, err)
+		require.True(t, h.Events.NeedsHealthChecks())
+		receiver := &outage{}
+		runInBubble(t, receiver, h, func(r *fixture) {
+			for _, words := range []string{"problem 1 warn", "problem 2 warn", "problem 1 bad", "solved 2 warn", "solved 1 bad"} {
+				w := strings.Fields(words)
+				r.hub.Publish(problem(w[0], w[1], w[2]))
+			}
+		})
+		require.Equal(t, []string{"problem 1", "solved 1"}, receiver.accepted)
+	})
+}
+
+func TestTextOfWebhookMentionsNobody(t *testing.T) {
+	for reason, want := range map[string]string{
+		"shop@all and <0.1.0> & <<1>>": "shop@all and <0.1.0> & <<1>>",
+		"<!channel> <!subteam^S1>":     "&lt;!channel> &lt;!subteam^S1>",
+		"<@U1> <#C1>":                  "&lt;@\u200bU1> &lt;#C1>",
+		"@here a-@all _a_@channel":     "@\u200bhere a-@\u200ball _a_@\u200bchannel",
+		"&#64;all &commat;all &x;@all": "&amp;#64;all &amp;commat;all &amp;x;@\u200ball",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &receiver{codes: []int{200}}
+			postInBubble(t, s, Hook{Events: Filter{"decision"}}, events.Decision{Kind: "failed", Node: "a@h", Reason: reason})
+			var got struct{ Text, Reason string }
+			require.NoError(t, json.Unmarshal([]byte(s.bodies[0]), &got))
+			require.Equal(t, "failed a@h: "+want, got.Text)
+			require.Equal(t, reason, got.Reason)
+		})
+	}
+}
+
+func TestStartOfRefusalIsLoggedWithoutURL(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		http.Error(w, "no_text in "+r.RequestURI+strings.Repeat("x", 1000), http.StatusBadRequest)
+	}))
+	defer server.Close()
+	r := runHooks(t, t.Context(), Hook{URL: server.URL + "/secret-path?key=secret-key"})
+	r.hub.Publish(events.NodeUp{Node: "a@h"})
+	r.finish(t)
+	require.Contains(t, r.log.String(), "no_text in /***?key=***xxx")
+	require.NotContains(t, r.log.String(), strings.Repeat("x", maxQuote))
 }

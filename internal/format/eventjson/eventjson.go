@@ -27,6 +27,9 @@ const (
 	Problem = "problem"
 	Solved  = "solved"
 
+	// BadProblem selects the problem and solved events whose level is bad. No event has this name.
+	BadProblem = "bad_problem"
+
 	// These events occur only in HTTP streams, and have only the fields V and Name.
 	Reset = "reset" // the stream can't be resumed: the client must discard its member list, and a new one follows
 	End   = "end"   // the node or the server is shutting down
@@ -34,15 +37,15 @@ const (
 
 // Selectable returns the names of the events that clients and hooks can select.
 func Selectable() []string {
-	return []string{NodeUp, NodeDown, Problem, Solved, Decision, StrategyFailed, StrategyRecovered}
+	return []string{NodeUp, NodeDown, Problem, Solved, BadProblem, Decision, StrategyFailed, StrategyRecovered}
 }
 
 // IsNode reports whether name is nodeup or nodedown. These two events are selected by default; the other selectable events
 // require the events.Discovery option.
 func IsNode(name string) bool { return name == NodeUp || name == NodeDown }
 
-// IsProblem reports whether name is problem or solved. These two events occur only while the health checks run.
-func IsProblem(name string) bool { return name == Problem || name == Solved }
+// IsProblem reports whether name selects problem or solved events, which occur only while the health checks run.
+func IsProblem(name string) bool { return name == Problem || name == Solved || name == BadProblem }
 
 // MaxReason is the length in bytes at which a nodedown reason is truncated.
 const MaxReason = 4096
@@ -53,7 +56,7 @@ type Event struct {
 	V    int       `json:"v,omitempty"` // Version
 	Time time.Time `json:"time,omitzero"`
 	Name string    `json:"event"`
-	ID   string    `json:"id,omitempty"`   // used to resume a stream; set only in the gonode command's output
+	ID   string    `json:"id,omitempty"`   // identifies a problem; in the gonode command's output, it is used to resume a stream
 	Self string    `json:"self,omitempty"` // the node that reports the event; set only for hooks
 	Seq  *uint64   `json:"seq,omitempty"`
 
@@ -69,12 +72,18 @@ type Event struct {
 	ConnectionID *uint64 `json:"connection_id,omitempty"`
 	Members      *int    `json:"members,omitempty"` // number of nodes that were up
 	Count        uint64  `json:"count,omitempty"`   // number of skipped events
-	Text         string  `json:"text,omitempty"`    // a one-line description of a decision
+	Text         string  `json:"text,omitempty"`    // a one-line description of a selectable event
+
+	// These fields describe a problem; see [events.Problem].
+	Problem string `json:"problem,omitempty"` // its kind
+	Level   string `json:"level,omitempty"`
+	Cause   string `json:"cause,omitempty"`
+	Remedy  string `json:"remedy,omitempty"`
 }
 
 // New converts ev to the public format. self is the name of the reporting node, and may be empty.
 func New(self string, ev events.Event) Event {
-	e := Event{V: Version, Self: self}
+	e := Event{V: Version}
 	set := func(name string, seq uint64, at time.Time) {
 		e.Name = name
 		e.Seq = &seq
@@ -86,6 +95,7 @@ func New(self string, ev events.Event) Event {
 		e.Node = ev.Node
 		e.Hidden = &ev.Hidden
 		e.Initial = &ev.Initial
+		e.Text = ev.Node + " is up"
 		e.Creation = &ev.Creation
 		e.ConnectionID = &ev.ConnectionID
 	case events.NodeDown:
@@ -95,8 +105,10 @@ func New(self string, ev events.Event) Event {
 		e.Reason = new("")
 		e.Creation = &ev.Creation
 		e.ConnectionID = &ev.ConnectionID
+		e.Text = ev.Node + " is down"
 		if ev.Reason != nil {
 			*e.Reason = etf.FormatLimit(ev.Reason, MaxReason)
+			e.Text += ": " + *e.Reason
 		}
 		if ev.Err != nil {
 			e.Error = ev.Err.Error()
@@ -115,13 +127,21 @@ func New(self string, ev events.Event) Event {
 		e.Source = ev.Source
 		e.Text = ev.String()
 		e.setReason(ev.Reason)
+	case events.Problem:
+		e = New("", ev.Decision)
+		e.ID, e.Problem, e.Level, e.Cause, e.Remedy = ev.ID, ev.Type, ev.Level, ev.Cause, ev.Remedy
 	case events.StrategyFailed:
 		set(StrategyFailed, ev.Seq, ev.Time)
 		e.Source = ev.Source
+		e.Text = "Discovery failed for topology " + ev.Source + ": " + ev.Reason
 		e.setReason(ev.Reason)
 	case events.StrategyRecovered:
 		set(StrategyRecovered, ev.Seq, ev.Time)
 		e.Source = ev.Source
+		e.Text = "Discovery has recovered for topology " + ev.Source
+	}
+	if e.Self = self; self != "" && e.Node == "" && e.Text != "" {
+		e.Text += " (reported by " + self + ")"
 	}
 	return e
 }
@@ -132,7 +152,7 @@ func (e Event) Select(isSelected func(name string) bool) (Event, bool) {
 	if IsProblem(e.Kind) && !isSelected(e.Name) {
 		e.Name = e.Kind
 	}
-	return e, isSelected(e.Name)
+	return e, isSelected(e.Name) || e.Level == "bad" && isSelected(BadProblem)
 }
 
 func (e *Event) setReason(reason string) {

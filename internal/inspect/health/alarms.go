@@ -1,9 +1,6 @@
 package health
 
-import (
-	"slices"
-	"strings"
-)
+import "strings"
 
 var alarmsRule = rule{
 	area:  "alarms",
@@ -26,6 +23,7 @@ func reports(v *view, n *Node) []Problem {
 	for _, r := range n.Scan.Reports {
 		p := Problem{
 			Kind:  KindReport,
+			about: r.From + " " + r.Name,
 			Level: Warn,
 			Text:  r.From + " on " + short + " has raised the alarm " + r.Name,
 			many:  "have raised the " + r.From + " alarm " + r.Name,
@@ -69,23 +67,23 @@ func reports(v *view, n *Node) []Problem {
 }
 
 // alarms finds a RabbitMQ node that blocks its publishers.
-func alarms(v *view, n *Node) []Problem {
-	if len(n.Scan.Alarms) == 0 {
-		return nil
+func alarms(v *view, n *Node) (found []Problem) {
+	for _, resource := range n.Scan.Alarms {
+		lack, fix := resource, "Let clients consume messages, or raise the limit."
+		if resource == "disk" {
+			lack, fix = "disk space", "Free disk space, or lower disk_free_limit."
+		}
+		found = append(found, Problem{
+			Kind:  KindAlarm,
+			about: resource,
+			Level: Bad,
+			Text:  "RabbitMQ on " + v.short[n.Name] + " is blocking all publishers: it is low on " + lack,
+			many:  "are blocking all publishers: they are low on " + lack,
+			Note:  "low on " + lack,
+			Why:   "While any node has an alarm, RabbitMQ blocks publishers on all nodes.",
+			Fix:   fix,
+			Run:   command("rabbitmqctl -n %s status", n.Name),
+		})
 	}
-	lack := strings.ReplaceAll(strings.Join(n.Scan.Alarms, " and "), "disk", "disk space")
-	fix := "Let clients consume messages, or raise the limit."
-	if slices.Contains(n.Scan.Alarms, "disk") {
-		fix = "Free disk space, or lower disk_free_limit."
-	}
-	return []Problem{{
-		Kind:  KindAlarm,
-		Level: Bad,
-		Text:  "RabbitMQ on " + v.short[n.Name] + " is blocking all publishers: it is low on " + lack,
-		many:  "are blocking all publishers: they are low on " + lack,
-		Note:  "low on " + lack,
-		Why:   "While any node has an alarm, RabbitMQ blocks publishers on all nodes.",
-		Fix:   fix,
-		Run:   command("rabbitmqctl -n %s status", n.Name),
-	}}
+	return found
 }

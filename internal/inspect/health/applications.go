@@ -53,6 +53,7 @@ func notRunning(v *view) (found []Problem) {
 func (v *view) notRunningProblem(n *Node, application string) Problem {
 	p := Problem{
 		Kind:  KindStopped,
+		about: application,
 		Level: Bad,
 		Nodes: []string{n.Name},
 		Text:  "Application " + application + " isn't running on " + v.short[n.Name] + ", although it runs on similar nodes",
@@ -81,6 +82,7 @@ func starting(v *view, n *Node) []Problem {
 	name := n.Scan.Starting[0]
 	return []Problem{{
 		Kind:  KindStopped,
+		about: name,
 		Level: Warn,
 		Text:  fmt.Sprintf("%s is still starting %s", v.short[n.Name], name),
 		many:  "are still starting " + name,
@@ -117,6 +119,7 @@ func stopped(v *view, n *Node) []Problem {
 		}
 		found = append(found, Problem{
 			Kind:  KindStopped,
+			about: a.Name,
 			Level: Bad,
 			Text:  "Application " + a.Name + " on " + v.short[n.Name] + " has stopped after an error",
 			many:  "are no longer running " + a.Name + ", which has stopped after an error",

@@ -33,6 +33,7 @@ func certificates(v *view, n *Node) []Problem {
 	}
 	p := Problem{
 		Kind:  KindCertificate,
+		about: first.File,
 		Level: Warn,
 		Text:  "The certificate of " + v.short[n.Name] + " expires in " + duration(left),
 		many:  "have certificates that expire soon",

@@ -84,6 +84,7 @@ func erlangTimeSkew(v *view, n *Node) []Problem {
 	}
 	return []Problem{{
 		Kind:  KindClock,
+		about: "Erlang system time",
 		Level: Warn,
 		Text: fmt.Sprintf("Erlang system time on %s is %s %s the OS clock", v.short[n.Name],
 			duration(last.Own.Abs()), way),

@@ -70,6 +70,7 @@ func links(v *view, n *Node) (found []Problem) {
 		other := cmp.Or(v.short[link.Node], link.Node)
 		found = append(found, Problem{
 			Kind:  KindLink,
+			about: link.Node,
 			Level: Bad,
 			Text:  fmt.Sprintf("%s can't send to %s fast enough: %s", v.short[n.Name], other, several(link.Waiting, "process is blocked", "processes are blocked")),
 			many:  "can't send to " + other + " fast enough",

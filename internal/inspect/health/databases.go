@@ -164,7 +164,7 @@ func sidesOf(database []*Node) [][]*Node {
 
 // split returns the problem for a partitioned database. The suggested fix keeps the data of the last element of sides.
 func (v *view) split(sides [][]*Node) Problem {
-	p := Problem{Kind: KindSplit, Level: Bad, Note: "split"}
+	p := Problem{Kind: KindSplit, about: sides[0][0].Scan.Database.Origin, shared: true, Level: Bad, Note: "split"}
 	var parts []string
 	for i, side := range sides {
 		names := namesOf(side)

@@ -12,13 +12,13 @@ func sources(v *view) []Problem {
 	var found []Problem
 	for _, name := range slices.Sorted(maps.Keys(v.Sources)) {
 		found = append(found, Problem{
-			Kind:   KindDiscovery,
-			source: name,
-			Level:  Warn,
-			Nodes:  []string{},
-			Text:   "Discovery is failing for topology " + name,
-			Why:    sentence(v.Sources[name]),
-			Fix:    "Existing connections aren't affected, but new nodes won't be discovered. See this node's log.",
+			Kind:  KindDiscovery,
+			about: name,
+			Level: Warn,
+			Nodes: []string{},
+			Text:  "Discovery is failing for topology " + name,
+			Why:   sentence(v.Sources[name]),
+			Fix:   "Existing connections aren't affected, but new nodes won't be discovered. See this node's log.",
 		})
 	}
 	if v.NoStrategy {

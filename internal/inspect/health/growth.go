@@ -125,6 +125,7 @@ func growth(v *view, n *Node) []Problem {
 		}
 		found = append(found, Problem{
 			Kind:  part.kind,
+			about: part.name,
 			Level: badIf(n.fullIn(rate) < imminent && last.Memory > n.Scan.Free),
 			Text:  text,
 			many:  "are running out of memory: " + part.name + " memory is growing quickly",

@@ -161,6 +161,7 @@ func mailboxes(v *view, n *Node) (found []Problem) {
 		reported[badIf(isBad)+cause.Name] = true
 		found = append(found, Problem{
 			Kind:  KindMailbox,
+			about: withoutPID(m.Name),
 			Level: badIf(isBad),
 			Text:  text,
 			many:  "have processes that can't keep up with their messages",

@@ -43,9 +43,11 @@ func majority(v *view) (found []Problem) {
 			return
 		}
 		found = append(found, Problem{
-			Kind:  KindMajority,
-			Level: Bad,
-			Nodes: running,
+			Kind:   KindMajority,
+			about:  name,
+			shared: true,
+			Level:  Bad,
+			Nodes:  running,
 			Text: fmt.Sprintf("%s has lost its majority: only %d of its %d nodes %s running (%s)", name, len(running), len(members),
 				plural(int64(len(running)), "is", "are"), list(v.shorts(running))),
 			Note: "no majority",

@@ -106,8 +106,12 @@ type Problem struct {
 	Each  []Problem  `json:"each,omitempty"`  // the individual problems, if this one combines those of several nodes
 	Gone  bool       `json:"gone,omitempty"`  // the node is a former member; users can dismiss the problem
 
-	many   string // replaces Text in a merged problem, after the node names: "are overloaded"
-	source string // the name of the failing discovery source
+	many string // replaces Text in a merged problem, after the node names: "are overloaded"
+
+	// about tells problems of one kind apart: it names the alarm, process or queue, for example. It must not change while the
+	// problem lasts. If shared is set, the problem belongs to a group of nodes, and stays the same whichever of them it affects.
+	about  string
+	shared bool
 }
 
 // Find returns the problems of a cluster, with level Bad before level Warn. If several nodes each have the same problem, it

@@ -27,7 +27,6 @@ type Queue struct {
 
 // queues finds long RabbitMQ queues that aren't being drained. It ignores a backlog that consumers are working through.
 func queues(v *view, n *Node) []Problem {
-	const most = 3
 	var found []Problem
 	long := slices.SortedFunc(slices.Values(n.Scan.Queues), func(a, b Queue) int {
 		return cmp.Compare(b.Ready+b.Unacknowledged, a.Ready+a.Unacknowledged)
@@ -37,7 +36,7 @@ func queues(v *view, n *Node) []Problem {
 		if q.Host != "/" {
 			name += " (virtual host " + q.Host + ")"
 		}
-		p := Problem{Kind: KindQueue, Level: Warn, many: "have long queues"}
+		p := Problem{Kind: KindQueue, about: name, Level: Warn, many: "have long queues"}
 		switch {
 		case q.Ready >= LongQueue && q.Consumers == 0:
 			p.Text = "Queue " + name + " on " + v.short[n.Name] + " has " + count(q.Ready) + " messages and no consumer"
@@ -52,9 +51,7 @@ func queues(v *view, n *Node) []Problem {
 		default:
 			continue
 		}
-		if found = append(found, p); len(found) == most {
-			break
-		}
+		found = append(found, p)
 	}
 	return found
 }

@@ -73,15 +73,15 @@ func (n *Node) restartsWithin(d time.Duration) []Restarts {
 
 // restarts finds processes that keep crashing. It lists supervisors that give up only if it finds no crashing worker.
 func restarts(v *view, n *Node) []Problem {
-	const most = 3
 	all, lately := n.restartsWithin(restartsTime), n.restartsWithin(time.Minute)
 	if slices.ContainsFunc(all, func(r Restarts) bool { return r.Reason != gaveUp }) {
 		all = slices.DeleteFunc(all, func(r Restarts) bool { return r.Reason == gaveUp })
 	}
 	var found []Problem
-	for _, r := range all[:min(len(all), most)] {
+	for _, r := range all {
 		p := Problem{
 			Kind:  KindRestarts,
+			about: r.Name,
 			Level: Warn,
 			Text: fmt.Sprintf("%s on %s has restarted %s times in %s", Module(r.Name), v.short[n.Name], count(r.Count),
 				duration(max(r.End.Sub(r.Begin), time.Second))),

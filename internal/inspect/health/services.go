@@ -60,6 +60,7 @@ func (n *Node) firstWaiting(service string) (at time.Time, first contract.Calls,
 func (v *view) serviceProblem(n *Node, s contract.Calls, isStuck bool) Problem {
 	p := Problem{
 		Kind:    KindService,
+		about:   s.Name,
 		Level:   Bad,
 		Service: s.Name,
 		Text:    fmt.Sprintf("Service %s on %s has %s waiting", s.Name, v.short[n.Name], several(s.Waiting, "call", "calls")),

@@ -35,13 +35,14 @@ func ticks(v *view) []Problem {
 		parts = append(parts, fmt.Sprintf("%ds on %s", seconds, list(v.shorts(times[seconds]))))
 	}
 	return []Problem{{
-		Kind:  KindTicks,
-		Level: Bad,
-		Nodes: times[order[0]],
-		Text:  "net_ticktime differs: " + strings.Join(parts, ", "),
-		Note:  "net_ticktime",
-		Why:   "A node with a lower value drops its connections to the other nodes when they are idle.",
-		Fix:   "Set the same value everywhere: erl -kernel net_ticktime 60, gonode run --tick-time 60s.",
+		Kind:   KindTicks,
+		shared: true,
+		Level:  Bad,
+		Nodes:  times[order[0]],
+		Text:   "net_ticktime differs: " + strings.Join(parts, ", "),
+		Note:   "net_ticktime",
+		Why:    "A node with a lower value drops its connections to the other nodes when they are idle.",
+		Fix:    "Set the same value everywhere: erl -kernel net_ticktime 60, gonode run --tick-time 60s.",
 	}}
 }
 
@@ -62,9 +63,10 @@ func overlapping(v *view) []Problem {
 		rare = off
 	}
 	return []Problem{{
-		Kind:  KindOverlapping,
-		Level: Warn,
-		Nodes: rare,
+		Kind:   KindOverlapping,
+		shared: true,
+		Level:  Warn,
+		Nodes:  rare,
 		Text: fmt.Sprintf("prevent_overlapping_partitions is on for %s and off for %s", list(v.shorts(on)),
 			list(v.shorts(off))),
 		Note: "partitions",

@@ -71,6 +71,15 @@ func Printable(text string) string {
 // Module removes the "Elixir." prefix from the name of a module, process or function.
 func Module(name string) string { return strings.TrimPrefix(name, "Elixir.") }
 
+// withoutPID returns the part of a process's label that stays the same if another process takes over its work.
+func withoutPID(label string) string {
+	if !strings.HasPrefix(label, "<") {
+		return label
+	}
+	_, module, _ := strings.Cut(label, ">")
+	return module
+}
+
 // SourceName is like Module for names in Erlang syntax. It converts 'Elixir.Shop.Orders':init/1 to Shop.Orders.init/1.
 func SourceName(name string) string {
 	if strings.Contains(name, "'Elixir.") {

@@ -21,6 +21,7 @@ func versions(v *view) []Problem {
 	var found []Problem
 	for _, role := range slices.Sorted(maps.Keys(roles)) {
 		if p, differ := v.differ(roles[role]); differ {
+			p.about, p.shared = role, true
 			found = append(found, p)
 		}
 	}

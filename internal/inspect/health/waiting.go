@@ -237,13 +237,13 @@ func (b *blockage) describe() string {
 // waiting finds groups of processes that are stuck in one place. If their requests are queued in a mailbox,
 // mailboxesRule reports them instead.
 func waiting(v *view, n *Node) (found []Problem) {
-	const most = 3
 	for _, b := range n.blockages() {
-		if b.level == "" || b.isInFile() || n.queuedAt(&b) != nil || len(found) == most {
+		if b.level == "" || b.isInFile() || n.queuedAt(&b) != nil {
 			continue
 		}
 		p := Problem{
 			Kind:  KindWaiting,
+			about: cmp.Or(withoutPID(b.target()), b.Place),
 			Level: b.level,
 			Text:  b.atLeast("At least ") + fmt.Sprintf("%s processes on %s are waiting in %s", count(b.Count), v.short[n.Name], Module(b.Place)),
 			many:  "have many processes waiting in " + Module(b.Place),

@@ -253,8 +253,8 @@ func (s *Survey) Cluster() (health.Cluster, []health.Change, time.Time) {
 	return c, s.journal.Changes(), s.lastPulse
 }
 
-// Track records the current problems. It returns those that have begun and ended since the last call.
-func (s *Survey) Track(problems []health.Problem) (begun, ended []health.Problem) {
+// Track records the current problems. It returns those that have begun, become bad or ended since the last call.
+func (s *Survey) Track(problems []health.Problem) (begun, ended []health.Incident) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.journal.Track(time.Now(), problems)

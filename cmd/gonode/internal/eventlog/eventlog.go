@@ -70,7 +70,7 @@ func New(p output.Printer) *Printer {
 func (p *Printer) Print(ev eventjson.Event) error {
 	switch ev.Name {
 	case eventjson.NodeUp, eventjson.NodeDown, eventjson.Synced, eventjson.Skipped, eventjson.Reset:
-		ev.V, ev.Error = 0, "" // the output has its own version field
+		ev.V, ev.Error, ev.Text = 0, "", "" // the output has its own version field
 		return p.out.Write(eventLine{ev, ev.Seq})
 	}
 	return nil
