@@ -39,7 +39,7 @@ type Stats struct {
 	//   - tls: only one node uses TLS, or one rejected the other's certificate
 	//   - malformed: the other side is not an Erlang node
 	//   - timeout
-	//   - closed
+	//   - closed: a client that hangs up before it has sent a name, such as a TCP probe, isn't counted
 	HandshakesIn, HandshakesOut map[string]uint64
 
 	CrowdedOut  uint64 // incoming connections closed because of Config.MaxHandshakes

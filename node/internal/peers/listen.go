@@ -121,5 +121,7 @@ func (ps *Peers) serveInbound(s *pendingConn) {
 		s.conn.Close()
 		ps.logHandshake(s.conn.RemoteAddr(), cmp.Or(name, refused), err)
 	}
-	ps.count(ps.in, err)
+	if isProbe := name == "" && given == nil && errors.Is(err, handshake.ErrHangup); !isProbe {
+		ps.count(ps.in, err)
+	}
 }

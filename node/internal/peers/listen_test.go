@@ -73,6 +73,20 @@ func TestSilentConnectionsDoNotLockOutPeers(t *testing.T) {
 	})
 }
 
+func TestProbeIsNotCountedAsHandshake(t *testing.T) {
+	onNetwork(t, func(t *testing.T, w *network) {
+		a := w.start("a@h")
+		before, _, _, _ := a.Handshakes()
+		conn, err := a.listener.dial()
+		require.NoError(t, err)
+		synctest.Wait()
+		require.NoError(t, conn.Close())
+		synctest.Wait()
+		after, _, _, _ := a.Handshakes()
+		require.Equal(t, before, after)
+	})
+}
+
 // An impostor is a client that claims a peer's name without knowing the cookie.
 func TestImpostorDelaysConnectByOneSecond(t *testing.T) {
 	onNetwork(t, func(t *testing.T, w *network) {
