@@ -1,9 +1,9 @@
 #!/bin/bash
 # otp.sh installs Erlang/OTP releases for the tests side by side, without changing the system.
 #
-#   otp.sh [VERSION...]   install the releases 23, 25, 27 and 29, elixir (which uses 27), faketime (a library that shifts the clock), and
-#                         foreign (the libraries for C and Java nodes). The default is all of these. elixir23, elixir25 and elixir29
-#                         are Debian's Elixir versions for those releases, which must also be installed. dialyzer is
+#   otp.sh [VERSION...]   install the releases 23, 25, 27 and 29, elixir (which uses 27), faketime (a library that shifts the clock),
+#                         foreign (the libraries for C and Java nodes) and prometheus. The default is all of these. elixir23, elixir25 and
+#                         elixir29 are Debian's Elixir versions for those releases, which must also be installed. dialyzer is
 #                         Dialyzer for 27 and elixir, with a table of types (PLT) that takes a minute to build
 #   otp.sh --any          print a release to test with: the system's if it is 25 or later, otherwise 27, which it installs.
 #                         The exit code is 3 if that isn't possible on this system, and 1 if it fails.
@@ -39,8 +39,8 @@ suite_of() {
     27 | elixir | dialyzer) SUITE=trixie SUITE_PACKAGES="libssl3t64 libcap2 libzstd1" ;;
     29 | elixir29) SUITE=forky SUITE_PACKAGES="libssl3t64 libsctp1 libzstd1" ;;
     faketime) SUITE=bullseye ;;                 # the C library of every newer release can load it
-    foreign) SUITE=bookworm ;;                  # newer ones can't be linked with the C library of Debian 12
-    *) die "unknown version $1 (want 23, 25, 27, 29, elixir, elixir23, elixir25, elixir29, dialyzer, faketime or foreign)" 2 ;;
+    foreign | prometheus) SUITE=bookworm ;;     # newer ones can't be linked with the C library of Debian 12
+    *) die "unknown version $1 (want 23, 25, 27, 29, elixir, elixir23, elixir25, elixir29, dialyzer, faketime, foreign or prometheus)" 2 ;;
   esac
 }
 
@@ -61,6 +61,7 @@ is_installed() {
   if [ "$1" = dialyzer ]; then [ -f "$DIR/dialyzer/plt" ]; return; fi
   if [ "$1" = faketime ]; then [ -f "$DIR/faketime/libfaketime.so.1" ]; return; fi
   if [ "$1" = foreign ]; then [ -f "$DIR/foreign/usr/share/java/OtpErlang.jar" ]; return; fi
+  if [ "$1" = prometheus ]; then [ -x "$DIR/prometheus/usr/bin/promtool" ]; return; fi
   if is_elf "$top/root/usr/lib/erlang/bin/erlc"; then return 1; fi # erlc needs a wrapper script, like the other programs
   [ -f "$top/manifest" ] && [ "$(cat "$top/prefix" 2> /dev/null)" = "$top" ] && [ "$(release_of "$top/erl")" = "$1" ]
 }
@@ -210,6 +211,12 @@ install_foreign() {
   echo "erl_interface and Jinterface: installed in $DIR/foreign"
 }
 
+# Installing the package in the system would start a server.
+install_prometheus() {
+  (unpack prometheus "$DIR/prometheus" prometheus)
+  echo "Prometheus: installed in $DIR/prometheus"
+}
+
 # unpack VERSION DIR PACKAGE...
 unpack() {
   local dir=$2 tmp f
@@ -241,7 +248,7 @@ case ${1:-} in
   -*) sed -n '2,/^set/{/^set/!p}' "$0" >&2; exit 2 ;;
 esac
 
-[ $# -ge 1 ] || set -- 23 25 27 29 elixir faketime foreign
+[ $# -ge 1 ] || set -- 23 25 27 29 elixir faketime foreign prometheus
 for version; do suite_of "$version"; done       # check all arguments first
 [ "$(uname -sm)" = "Linux x86_64" ] || die "this needs x86-64 Linux" 3
 mkdir -p "$DIR"; DIR=$(cd "$DIR" && pwd)
@@ -254,6 +261,7 @@ for version; do
     dialyzer) install_dialyzer ;;
     faketime) install_faketime ;;
     foreign) install_foreign ;;
+    prometheus) install_prometheus ;;
     *) install_release "$version" ;;
   esac
 done

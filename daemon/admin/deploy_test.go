@@ -21,12 +21,13 @@ type rules struct {
 	Groups []struct {
 		Name  string
 		Rules []struct {
-			Alert, Expr, For    string
-			Labels, Annotations map[string]string
+			Record, Alert, Expr, For string
+			Labels, Annotations      map[string]string
 		}
 	}
 }
 
+// TestAlertsUseExistingMetrics checks the names in the rules. The tests in integration/cluster check when the alerts fire.
 func TestAlertsUseExistingMetrics(t *testing.T) {
 	file, err := os.Open("../../deploy/prometheus/gonode.rules.yml")
 	require.NoError(t, err)
@@ -38,10 +39,15 @@ func TestAlertsUseExistingMetrics(t *testing.T) {
 	require.Len(t, r.Groups, 1)
 	_, url := startWithAllMetrics(t)
 	known := collectLabels(scrape(t, url))
-	known["up"] = map[string][]string{"instance": nil, "job": nil} // Prometheus adds this metric itself
+	known["up"] = map[string][]string{"instance": nil, "job": nil} // Prometheus adds this metric and the next itself
+	known["ALERTS"] = map[string][]string{"alertname": nil, "alertstate": nil, "kind": health.Kinds(), "cluster": nil}
 	queries := map[string]string{}
 	for _, rule := range r.Groups[0].Rules {
-		require.Empty(t, known.queryErrors(rule.Expr), rule.Alert)
+		require.Empty(t, known.queryErrors(rule.Expr), rule.Record+rule.Alert)
+		if rule.Record != "" {
+			known[rule.Record] = known["gonode_node_problems"] // a recorded metric has some of these labels
+			continue
+		}
 		require.NotContains(t, queries, rule.Alert, "duplicate alert")
 		queries[rule.Alert] = rule.Expr
 		require.NotEmpty(t, rule.Annotations["summary"], rule.Alert)
@@ -57,7 +63,6 @@ func TestAlertsUseExistingMetrics(t *testing.T) {
 	for alert, query := range queries {
 		require.NotRegexp(t, `[{,](service|node)[!=]`, query, "%s: targets often have this label themselves", alert)
 	}
-	require.Regexp(t, `^up == 0 .* or absent\(`, queries["GonodeDown"], "it fires without metrics of the node")
 }
 
 // grafanaDashboard holds the parts of a Grafana dashboard that the tests check.
@@ -133,7 +138,7 @@ type metricLabels map[string]map[string][]string
 func collectLabels(families map[string]*dto.MetricFamily) metricLabels {
 	known := metricLabels{}
 	for name, f := range families {
-		labels := map[string][]string{"instance": nil, "job": nil} // added by Prometheus
+		labels := map[string][]string{"instance": nil, "job": nil, "cluster": nil} // added by Prometheus
 		for _, m := range f.Metric {
 			for _, l := range m.Label {
 				labels[l.GetName()] = append(labels[l.GetName()], l.GetValue())
@@ -141,7 +146,7 @@ func collectLabels(families map[string]*dto.MetricFamily) metricLabels {
 			}
 		}
 		if name == "gonode_node_problems" {
-			labels["kind"] = health.Kinds()
+			labels["kind"], labels["level"] = health.Kinds(), []string{health.Bad, health.Warn}
 		}
 		known[name] = labels
 		if f.GetType() == dto.MetricType_HISTOGRAM {
@@ -157,11 +162,12 @@ var (
 	selectorPattern = regexp.MustCompile(`\b([a-zA-Z_:][a-zA-Z0-9_:]*)(\{[^}]*\})?`)
 	matcherPattern  = regexp.MustCompile(`([a-zA-Z_]\w*)\s*(=~|!~|!=|=)\s*"([^"]*)"`)
 	groupingPattern = regexp.MustCompile(`\b(by|without|on|ignoring)\s*\(([^)]*)\)`)
-	rangePattern    = regexp.MustCompile(`\[[^\]]*\]`)
+	rangePattern    = regexp.MustCompile(`\[[^\]]*\]|,\s+"[^"]*"`) // also matches string arguments
 )
 
 // promQLKeywords lists the PromQL operators and functions that the queries use.
-var promQLKeywords = []string{"sum", "rate", "increase", "by", "on", "and", "or", "time", "histogram_quantile", "absent", "max", "max_over_time"}
+var promQLKeywords = strings.Fields(`sum count max rate increase by on and or unless group_left offset time histogram_quantile absent
+	max_over_time label_replace`)
 
 // queryErrors returns the mistakes in a query: unknown metrics, labels and label values.
 func (known metricLabels) queryErrors(expr string) []string {
@@ -185,8 +191,8 @@ func (known metricLabels) queryErrors(expr string) []string {
 		}
 	}
 	for _, m := range groupingPattern.FindAllStringSubmatch(expr, -1) {
-		for label := range strings.SplitSeq(m[2], ",") {
-			if label = strings.TrimSpace(label); !slices.Contains(known.labelsOf(expr), label) {
+		for label := range strings.FieldsSeq(strings.ReplaceAll(m[2], ",", " ")) {
+			if !slices.Contains(known.labelsOf(expr), label) {
 				bad = append(bad, "no label "+label)
 			}
 		}

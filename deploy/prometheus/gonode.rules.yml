@@ -2,12 +2,68 @@
 # To scrape a node, start it with --http :9140, and add this to scrape_configs:
 #   {job_name: gonode, static_configs: [{targets: ["10.1.2.3:9140"]}]}
 # In Kubernetes, use a PodMonitor with the port named http.
-# Package daemon/admin tests that all metrics and labels exist.
+# Scrape at least once a minute. If Prometheus watches several Erlang clusters, give the targets of each a label named cluster.
+#
+# One cause fires one critical alert, however many Go nodes see it. The rules suppress the alerts that would repeat it, so
+# Alertmanager needs no inhibition rules:
+#   - A missing node suppresses the alerts about its own state, and the readiness alerts of the nodes that miss it. It also
+#     suppresses the warnings about timeouts and reconnections in its cluster, until 15 minutes after it is back.
+#   - A Go node that is cut off causes one alert, and not one for each node that it misses.
+#   - A service whose callers time out suppresses the problems waiting and errors in its cluster.
+# A silence in Alertmanager doesn't end this. If a node is gone for good, dismiss it on the dashboard of each Go node.
 groups:
   - name: gonode
     rules:
+      # The bad problems that each Go node reports. A node that hangs is first silent and then missing, which must not restart
+      # an alert's timer. If the target has a label node or service, Prometheus renames ours to exported_node or exported_service.
+      - record: gonode:reported
+        expr: >-
+          max by (cluster, instance, node, service, kind) (
+            label_replace(label_replace(label_replace(gonode_node_problems{level="bad"},
+              "kind", "missing", "kind", "silent"),
+              "node", "$1", "exported_node", "(.+)"),
+              "service", "$1", "exported_service", "(.+)"))
+
+      - record: gonode:responding_peers
+        expr: sum by (cluster, instance) (gonode_connections or -gonode_node_problems{kind="silent"})
+
+      # If a Go node reaches nobody, the fault is probably its own, unless it misses one node and no other Go node does better.
+      - record: gonode:cut_off
+        expr: >-
+          gonode:responding_peers <= 0 and on (cluster, instance) (
+            count by (cluster, instance) (gonode:reported{kind="missing"}) > 1
+            or gonode:reported{kind="missing"} and on (cluster) gonode:responding_peers > 0)
+
+      # The reported problems, without those that only follow from another one.
+      - record: gonode:causes
+        expr: >-
+          gonode:reported
+          unless (gonode:reported{kind="missing"} and on (cluster, instance) gonode:cut_off)
+          unless (gonode:reported{kind="missing"} and on (cluster, node) gonode:reported{kind="crashes"})
+          unless (gonode:reported{kind=~"waiting|errors"} and on (cluster) gonode:reported{kind="service"})
+
+      - record: gonode:missing_targets
+        expr: >-
+          max by (cluster, instance) (
+            label_replace(max_over_time(gonode_node_info[1d]), "node", "$1", "exported_node", "(.+)")
+            and on (cluster, node) gonode:causes{kind=~"missing|crashes"})
+
+      - record: gonode:alone
+        expr: >-
+          (gonode:cut_off or gonode:responding_peers <= 0 and sum by (cluster, instance) (gonode_wanted_nodes) > 0)
+          unless on (cluster, instance) (gonode:missing_targets or gonode:causes{kind=~"missing|crashes"})
+
+      # The clusters in which a lost node has recently caused a critical alert.
+      - record: gonode:paged
+        expr: >-
+          max by (cluster) (
+            max_over_time(ALERTS{alertstate="firing",alertname="GonodeNodeProblem",kind=~"missing|crashes"}[15m])
+            or max_over_time(ALERTS{alertstate="firing",alertname="GonodeAlone"}[15m]))
+
       - alert: GonodeDown
-        expr: up == 0 and on (job, instance) max_over_time(gonode_ready[1d]) or absent(gonode_ready)
+        expr: >-
+          up == 0 and on (job, instance) max_over_time(gonode_ready[1d]) unless on (cluster, instance) gonode:missing_targets
+          or on () absent(gonode_ready)
         for: 2m
         labels:
           severity: critical
@@ -15,80 +71,103 @@ groups:
           summary: "{{ or $labels.instance \"gonode\" }} is down"
           description: "Prometheus can't scrape the node. If the alert has no instance label, no Go node is being scraped: check that one is running and is a scrape target."
 
+      # Each node is timed separately, because some node is always starting during a rolling update.
       - alert: GonodeNotReady
-        expr: gonode_ready == 0
-        for: 2m
+        expr: >-
+          count by (cluster, job) (
+            gonode_ready == 0 and max_over_time(gonode_ready[2m]) == 0 and gonode_ready offset 2m
+            unless on (cluster, instance) (gonode:alone or gonode:missing_targets or gonode:reported{kind="missing"}))
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} is not ready"
+          summary: >-
+            Not ready: {{ range printf "gonode_ready{cluster=%q,job=%q} == 0" $labels.cluster $labels.job | query }}{{ .Labels.instance }} {{ end }}
           description: "The first discovery hasn't finished, or there are fewer members than required. GET /readyz shows the reason."
 
       - alert: GonodeAlone
-        expr: sum by (instance) (gonode_connections) == 0 and on (instance) sum by (instance) (gonode_wanted_nodes) > 0
-        for: 2m
+        expr: count by (cluster) (gonode:alone and (gonode:cut_off or gonode:alone offset 1m))
+        for: 1m
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} has no connections"
-          description: "Discovery has found nodes, but none of them is connected. GET /explain/NODE shows the reason."
+          summary: >-
+            Cut off from all other nodes: {{ range printf "gonode:alone{cluster=%q}" $labels.cluster | query }}{{ .Labels.instance }} {{ end }}
+          description: "Other nodes are expected, but none of them is connected and responds. GET /explain/NODE shows the reason."
 
       - alert: GonodeNodesMissing
-        expr: sum by (instance) (gonode_wanted_nodes{state=~"dialing|waiting"}) > 0
+        expr: >-
+          max by (cluster) (
+            sum by (cluster, instance) (gonode_wanted_nodes{state=~"dialing|waiting"}) > 0
+            unless on (cluster, instance) (gonode:alone or gonode:reported{kind="missing"}))
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} can't connect to {{ $value }} nodes"
+          summary: "Go nodes can't connect to {{ $value }} nodes"
           description: "Discovery has found nodes that don't accept connections. GET /members lists them with their last errors."
 
-      # If the target has a label node or service, Prometheus renames ours to exported_node or exported_service.
+      # A partition is one problem of many nodes, so its alert has no label node.
       - alert: GonodeNodeProblem
-        expr: max by (node, exported_node, kind) (gonode_node_problems{level="bad",kind!="service"}) > 0
+        expr: >-
+          max by (cluster, node, kind) (gonode:causes{kind!~"service|gap|split|majority"})
+          or max by (cluster, kind) (gonode:causes{kind=~"gap|split|majority"})
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: "{{ or $labels.exported_node $labels.node }} has a problem: {{ $labels.kind }}"
-          description: "For the cause and a fix, run gonode doctor NODE or open the dashboard of a node started with --http. The kind missing means that the node is gone."
+          summary: "{{ or $labels.node \"The cluster\" }} has a problem: {{ $labels.kind }}"
+          description: >-
+            For the cause and a fix, run gonode doctor NODE or open the dashboard of a node started with --http. The kind missing means
+            that the node is gone or doesn't respond.
 
       - alert: GonodeServiceProblem
-        expr: max by (node, exported_node, service, exported_service) (gonode_node_problems{kind="service"}) > 0
+        expr: max by (cluster, service) (gonode:causes{kind="service"})
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: "Calls wait for service {{ or $labels.exported_service $labels.service }} on {{ or $labels.exported_node $labels.node }}, and callers give up"
+          summary: >-
+            Callers give up waiting for service {{ $labels.service }} on
+            {{ range printf "max by (node) (gonode:causes{cluster=%q,kind='service',service=%q})"
+            $labels.cluster $labels.service | query }}{{ .Labels.node }} {{ end }}
           description: >-
             If the service is stuck, add timeouts to the calls that it makes, such as database queries. If it is too slow, give it
             more workers, make it faster, or start more nodes. gonode doctor NODE shows which is the case, and names the
             slowest function.
 
       - alert: GonodeClusterProblem
-        expr: sum by (instance, kind) (gonode_problems) > 0
+        expr: >-
+          max by (cluster, kind) (
+            gonode_node_problems{level="warn"}
+            or gonode_problems{kind!="discovery"} > 0 unless on (cluster, instance, kind) gonode_node_problems)
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} reports a problem of its cluster: {{ $labels.kind }}"
+          summary: "The cluster has a problem: {{ $labels.kind }}"
           description: "For the affected nodes, the cause and a fix, run gonode doctor NODE or open the dashboard of a node started with --http."
 
       - alert: GonodeWrongCookie
-        expr: sum by (instance, direction) (increase(gonode_handshakes_total{result="cookie"}[10m])) > 0
+        expr: sum by (cluster) (increase(gonode_handshakes_total{result="cookie"}[3m])) > 0
         labels:
           severity: warning
         annotations:
-          summary: "Handshakes of {{ $labels.instance }} fail because of a wrong cookie"
-          description: "A node is configured with a different cookie, or someone is trying to guess the cookie. direction=in means that the other side initiated the connection."
+          summary: "Handshakes fail because of a wrong cookie"
+          description: "A node is configured with a different cookie, or someone is trying to guess the cookie. The logs of the Go nodes name the node."
 
       - alert: GonodeHandshakesFail
         expr: >-
-          sum by (instance, result) (increase(gonode_handshakes_total{result=~"flags|refused|tls|malformed|timeout|closed"}[10m])) > 5
+          max by (cluster, result) (
+            increase(gonode_handshakes_total{result=~"flags|refused|tls|malformed"}[10m]) > 5
+            or (increase(gonode_handshakes_total{result="timeout"}[10m]) > 5
+              or increase(gonode_handshakes_total{result="closed",direction="out"}[10m]) > 5)
+            unless on (cluster) gonode:paged)
+        for: 2m
         labels:
           severity: warning
         annotations:
-          summary: "Handshakes of {{ $labels.instance }} fail: {{ $labels.result }}"
-          description: "See the log for the causes. The results refused, timeout and closed are logged only at the debug level."
+          summary: "Handshakes fail: {{ $labels.result }}"
+          description: "See the logs of the Go nodes for the causes. The results refused, timeout and closed are logged only at the debug level."
 
       - alert: GonodeCertificateExpires
         expr: gonode_certificate_expiry_seconds - time() < 7 * 86400
@@ -106,47 +185,54 @@ groups:
           summary: "{{ $labels.instance }} has too many unfinished handshakes"
           description: "Clients connect but don't complete the handshake. This can be a port scan, a health check on the wrong port, or an attack."
 
+      # A rolling restart restores every connection once.
       - alert: GonodeFlapping
-        expr: increase(gonode_reconnects_total[10m]) > 10
+        expr: >-
+          max by (cluster) (
+            increase(gonode_reconnects_total[10m]) > 10 > on (cluster, instance) group_left () 2 * gonode:responding_peers)
+          unless on (cluster) gonode:paged
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} often loses and regains connections"
+          summary: "Go nodes often lose and regain connections"
           description: "More than 10 connections were restored within 10 minutes. gonode_nodedowns_total shows why they were lost."
 
       - alert: GonodeTickMisses
-        expr: increase(gonode_tick_misses_total[10m]) > 0
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.instance }} has disconnected nodes that were silent"
-          description: "Nothing was received from them during the tick time. Look for a network that drops packets, a suspended machine, or nodes with a different net_ticktime."
-
-      - alert: GonodeSlowPeer
-        expr: gonode_connection_send_queue_bytes > 5e5
-        for: 1m
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.peer }} is too slow to receive messages from {{ $labels.instance }}"
-          description: "{{ $value }} bytes are queued. Processes that send to this node block when the queue reaches send_limit, which is 1 MiB by default."
-
-      - alert: GonodeRoundTrip
-        expr: gonode_connection_round_trip_seconds > 0.5
+        expr: max by (cluster) (increase(gonode_tick_misses_total[10m])) > 0 unless on (cluster) gonode:paged
         for: 2m
         labels:
           severity: warning
         annotations:
-          summary: "The round trip from {{ $labels.instance }} to {{ $labels.peer }} takes {{ $value }} s"
+          summary: "Go nodes have disconnected nodes that were silent"
+          description: "Nothing was received from them during the tick time. Look for a network that drops packets, a suspended machine, or nodes with a different net_ticktime."
+
+      - alert: GonodeSlowPeer
+        expr: >-
+          max by (cluster, peer) (gonode_connection_send_queue_bytes) > 5e5
+          unless on (cluster, peer) label_replace(gonode:reported{kind="missing"}, "peer", "$1", "node", "(.+)")
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.peer }} is too slow to receive messages"
+          description: "{{ $value }} bytes are queued. Processes that send to this node block when the queue reaches send_limit, which is 1 MiB by default."
+
+      - alert: GonodeRoundTrip
+        expr: max by (cluster, peer) (gonode_connection_round_trip_seconds) > 0.5
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A round trip to {{ $labels.peer }} takes {{ $value }} s"
           description: "The network or the other node is overloaded."
 
       - alert: GonodeRoundTripsFail
-        expr: rate(gonode_round_trips_failed_total[5m]) > 0
+        expr: max by (cluster) (rate(gonode_round_trips_failed_total[5m])) > 0 unless on (cluster) gonode:paged
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "Members don't respond to {{ $labels.instance }}"
+          summary: "Members don't respond to Go nodes"
           description: "They are connected, but their net_kernel doesn't respond within 5 s."
 
       - alert: GonodeMessagesDropped
@@ -157,13 +243,19 @@ groups:
           summary: "{{ $labels.instance }} drops messages"
           description: "The mailbox of a process is full."
 
+      # Late messages to a node that has left cleanly are normal for three minutes.
       - alert: GonodeMessagesLost
-        expr: increase(gonode_lost_messages_total[10m]) > 0
+        expr: >-
+          sum by (cluster, peer) (
+            increase(gonode_lost_messages_total[10m]) > 0
+              and on (cluster, peer) label_replace(max_over_time(gonode:reported{kind="missing"}[10m]), "peer", "$1", "node", "(.+)")
+            or increase(gonode_lost_messages_total[2m]) > 0
+              unless on (cluster, instance, peer) max_over_time(gonode_connection_start_time_seconds[5m]))
         labels:
           severity: warning
         annotations:
-          summary: "Messages from {{ $labels.instance }} to {{ $labels.peer }} are lost"
-          description: "The node can't be reached. See the log for the cause."
+          summary: "Messages to {{ $labels.peer }} are lost"
+          description: "The node can't be reached. See the logs of the Go nodes for the cause."
 
       - alert: GonodePanics
         expr: sum by (instance, kind, name) (increase(gonode_calls_finished_total{result="panic"}[10m])) > 0
@@ -190,16 +282,16 @@ groups:
           description: "It has missed events, but still receives the latest state of each node."
 
       - alert: GonodeDiscoveryFails
-        expr: gonode_discovery_up{source!="mesh"} == 0 # a node without members has no peers to query
+        expr: count by (cluster, source) (gonode_discovery_up{source!="mesh"} == 0) # a node without members has no peers to query
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "Discovery with {{ $labels.source }} fails on {{ $labels.instance }}"
+          summary: "Discovery with {{ $labels.source }} fails on {{ $value }} Go nodes"
           description: "Known nodes are kept, but new ones aren't found."
 
       - alert: GonodeClusterApart
-        expr: gonode_form_clusters > 1
+        expr: max by (cluster, source) (gonode_form_clusters) > 1 unless on (cluster) gonode:causes{kind="gap"}
         for: 5m
         labels:
           severity: warning

@@ -104,6 +104,15 @@ func (l *Lab) Foreign() (string, error) {
 	return dir, nil
 }
 
+// Prometheus returns the path of prometheus or promtool.
+func (l *Lab) Prometheus(program string) (string, error) {
+	path := filepath.Join(l.dir, "prometheus", "usr", "bin", program)
+	if _, err := os.Stat(path); err != nil {
+		return "", fmt.Errorf("Prometheus is missing: run `integration/otp.sh prometheus`: %w", err)
+	}
+	return path, nil
+}
+
 // helper returns a directory with the helper modules, compiled for a release. The directory's name contains a hash of
 // the sources, so later runs can reuse it.
 func (l *Lab) helper(ctx context.Context, release string) (string, error) {

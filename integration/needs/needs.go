@@ -108,6 +108,9 @@ func OpenSSL(t TB) { t.Helper(); need(t, "openssl") }
 // Postgres is for tests that start a PostgreSQL server. They need Debian's postgresql and pgbouncer packages.
 func Postgres(t TB) { t.Helper(); need(t, "postgres") }
 
+// Prometheus is for tests that run Prometheus or promtool, which otp.sh installs.
+func Prometheus(t TB) { t.Helper(); need(t, "prometheus") }
+
 // Kubernetes is for tests against a real kube-apiserver and etcd.
 func Kubernetes(t TB) { t.Helper(); need(t, "kubernetes") }
 
