@@ -68,7 +68,7 @@ erlang() {
   require_erlang || return
   # Compile the later packages while the tests of the first ones wait. The tests report any errors.
   nice $GO list -race -export -test -deps ./integration/... > /dev/null 2>&1 &
-  local status=0 needs="long docs elixir dialyzer hosts memory postgres faketime foreign systemd openssl chromium ipv6 loopbacks script"
+  local status=0 needs="long docs elixir dialyzer hosts memory postgres prometheus faketime foreign systemd openssl chromium ipv6 loopbacks script"
   local by_release=(./integration/{protocol,cluster,inspect,serve})
   GONODE_TEST="$needs otp23 otp25 otp27 otp29" with_nodes "${by_release[@]}" || status=1
   # shellcheck disable=SC2046
