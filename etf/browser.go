@@ -1,6 +1,7 @@
 package etf
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -117,20 +118,19 @@ func filterLikeJSON(t reflect.Type, encode encodeFunc) encodeFunc {
 		if err != nil {
 			return dst, &ValueError{What: "the JSON of " + t.String(), Err: err}
 		}
-		whole := jsonPart{value: v}
+		var dropped []string
+		whole := jsonPart{value: v, scope: shown, dropped: &dropped}
 		if canCopy {
-			isRandom := sync.OnceValue(func() bool {
-				again, _ := jsonOf(v)
-				return !reflect.DeepEqual(again, shown)
+			whole.try = memoized(func(e edit) (any, bool) {
+				edited, _ := jsonOf(editedCopy(v, e.apply))
+				return edited, false
 			})
-			whole.jsonWith = func(other reflect.Value) (changed any) {
-				if !isRandom() { // if the output differs on every call, comparing it is meaningless
-					changed, _ = jsonOf(other)
-				}
-				return changed
-			}
 		}
-		return e.append(dst, whole.filter(term, shown), depth)
+		if term = whole.filter(term, shown); len(dropped) > 0 && e.Dropped != nil {
+			slices.Sort(dropped)
+			e.Dropped(t, slices.Compact(dropped))
+		}
+		return e.append(dst, term, depth)
 	}
 }
 
@@ -149,28 +149,62 @@ func jsonOf(v reflect.Value) (shown any, err error) {
 // jsonPart is a value whose JSON comes from a custom method, or a part of such a value.
 type jsonPart struct {
 	value reflect.Value
-	// jsonWith returns the JSON that the outermost value would have if this part were replaced by other. The field is nil
-	// if such a modified copy can't be made.
-	jsonWith func(other reflect.Value) any
+	scope any   // the JSON of the outermost value, or the rows of the innermost element; see filterElements
+	path  []any // the position of the part's JSON in scope
+	try   trial // nil if no edited copy can be made
+
+	keepsJSON bool      // inside an element or an interface, where a reformatted value with its own key keeps the JSON's format
+	dropped   *[]string // collects the fields that are omitted although the JSON may show them
 }
 
-// isNoticed reports whether replacing p.value with other changes the JSON.
-func (p jsonPart) isNoticed(other reflect.Value) bool {
-	return !reflect.DeepEqual(p.jsonWith(p.value), p.jsonWith(other))
+// An edit changes a value in place. Edits with the same name make the same change.
+type edit struct {
+	name  string
+	apply func(reflect.Value)
+}
+
+// A trial edits a part in a copy of the outermost value, and returns the part's scope in the JSON of that copy. If the scope
+// is unchanged, elsewhere reports whether the rest of the JSON has changed.
+type trial func(edit) (scope any, elsewhere bool)
+
+// memoized returns a trial that makes each edit only once.
+func memoized(try trial) trial {
+	results := make(map[string]func() (any, bool))
+	return func(e edit) (any, bool) {
+		if results[e.name] == nil {
+			results[e.name] = sync.OnceValues(func() (any, bool) { return try(e) })
+		}
+		return results[e.name]()
+	}
+}
+
+// canTry reports whether trials are meaningful. They aren't if the JSON is random, or depends on a pointer's identity.
+func (p jsonPart) canTry() bool {
+	return p.try != nil && !p.isNoticed(edit{"", func(reflect.Value) {}})
+}
+
+// isNoticed reports whether an edit changes the JSON.
+func (p jsonPart) isNoticed(e edit) bool {
+	scope, _ := p.try(e)
+	return !reflect.DeepEqual(scope, p.scope)
+}
+
+// inner returns the jsonPart for a value inside p.value. Given a copy of p.value, reach applies an edit to that value.
+func (p jsonPart) inner(v reflect.Value, name string, reach func(outer reflect.Value, apply func(reflect.Value))) jsonPart {
+	inner := p
+	if inner.value = v; p.try != nil {
+		inner.try = func(e edit) (any, bool) {
+			return p.try(edit{name + "/" + e.name, func(outer reflect.Value) { reach(outer, e.apply) }})
+		}
+	}
+	return inner
 }
 
 // field returns the jsonPart for a struct field. The path to the field must not contain a nil pointer.
 func (p jsonPart) field(index []int) jsonPart {
-	field := jsonPart{value: p.value.FieldByIndex(index)}
-	if p.jsonWith != nil {
-		field.jsonWith = func(other reflect.Value) any {
-			outer := reflect.New(p.value.Type()).Elem()
-			outer.Set(p.value)
-			fieldAt(outer, index).Set(other)
-			return p.jsonWith(outer)
-		}
-	}
-	return field
+	return p.inner(p.value.FieldByIndex(index), fmt.Sprint(index), func(outer reflect.Value, apply func(reflect.Value)) {
+		apply(fieldAt(outer, index))
+	})
 }
 
 // indirect follows pointers and interfaces that aren't nil.
@@ -179,11 +213,17 @@ func (p jsonPart) indirect() jsonPart {
 	if v.Kind() != reflect.Pointer && v.Kind() != reflect.Interface || v.IsNil() {
 		return p
 	}
-	elem := jsonPart{value: v.Elem()}
-	if p.jsonWith != nil && v.Kind() == reflect.Pointer {
-		elem.jsonWith = func(other reflect.Value) any { return p.jsonWith(addressable(other).Addr()) }
+	t := v.Elem().Type()
+	if v.Kind() == reflect.Interface {
+		if p.keepsJSON = true; hasResource(t) {
+			p.try = nil
+		}
 	}
-	return elem.indirect()
+	return p.inner(v.Elem(), fmt.Sprintf("%p", t), func(outer reflect.Value, apply func(reflect.Value)) {
+		if !outer.IsNil() && outer.Elem().Type() == t { // other elements of a collection may hold other types
+			editElements(outer, apply)
+		}
+	}).indirect()
 }
 
 // filterInner is like filter, but for a nested value, whose encoder has already filtered term against the value's own JSON.
@@ -203,43 +243,60 @@ func (p jsonPart) filter(term, shown any) any {
 	list, _ := term.(List)
 	object, isObject := shown.(map[string]any)
 	array, _ := shown.([]any)
+	asWhole := p
+	if p.keepsJSON {
+		asWhole.try = nil
+	}
+	before := len(*p.dropped)
 	switch {
 	case isNull(term), isEmpty(v) && (shown == nil || isEmpty(reflect.ValueOf(shown))):
 		return term
 	case plan.send == asOptional:
 		return p.field(plan.optional.value).filterInner(term, shown)
-	case plan.send == byAdapter && !p.isShown(term, shown):
+	case plan.send == byAdapter && !asWhole.isShown(term, shown):
 		if inner, _ := plan.adapter.value(v); inner != nil {
-			return jsonPart{value: reflect.ValueOf(inner)}.filterInner(term, shown)
+			p.value, p.try = reflect.ValueOf(inner), nil
+			return p.filterInner(term, shown)
 		}
 	case plan.send == byMethod && isMap && isObject && !isScalar(m.module()):
-		return filterPairs(m, object)
+		return p.filterPairs(m, object)
 	case plan.send != byKind:
 	case v.Kind() == reflect.Struct && isMap && !isScalar(m.module()):
 		if m = p.filterFields(m, shown); len(m) > 0 || isObject {
 			return m
 		}
+		*p.dropped = (*p.dropped)[:before] // the JSON is sent instead, so nothing is lost
 		return shown
-	case v.Kind() == reflect.Map && v.Type().Key().Kind() == reflect.String && isMap && isObject && len(object) == len(m):
-		for i, pair := range m {
-			key := displayText(pair.Key)
-			value := v.MapIndex(reflect.ValueOf(key).Convert(v.Type().Key()))
-			if _, ok := object[key]; !ok || !value.IsValid() {
-				return shown
-			}
-			m[i].Value = jsonPart{value: value}.filterInner(pair.Value, object[key])
+	case v.Kind() == reflect.Map && v.Type().Key().Kind() == reflect.String && isMap && isObject && len(object) == len(m),
+		len(list) > 0 && len(list) == len(array) && v.Kind() != reflect.Map:
+		if term, ok := p.filterElements(term, p.path); ok {
+			return term
 		}
-		return m
-	case len(list) > 0 && len(list) == len(array) && v.Kind() != reflect.Map:
-		for i := range list {
-			list[i] = jsonPart{value: v.Index(i)}.filterInner(list[i], array[i])
-		}
-		return list
+		return shown
+	case hasFields(term) && hasExtraBooleans(term, shown):
+		return shown
 	}
-	if p.isShown(term, shown) {
+	if asWhole.isShown(term, shown) {
 		return term
 	}
 	return shown
+}
+
+// hasExtraBooleans reports whether term has more booleans than shown. That one of them is hidden can't be seen from its value.
+func hasExtraBooleans(term, shown any) bool {
+	booleans := slices.DeleteFunc(leavesOf(term), func(leaf any) bool { return leaf != any(atomTrue) && leaf != any(atomFalse) })
+	left := len(booleans)
+	return !containsJSON(shown, func(x any) bool {
+		if _, ok := x.(bool); ok {
+			left--
+		}
+		return left <= 0
+	})
+}
+
+// drop records that a field of p.value is omitted, although the JSON may show it.
+func (p jsonPart) drop(field string) {
+	*p.dropped = append(*p.dropped, cmp.Or(p.value.Type().Name(), "struct")+"."+field)
 }
 
 // filterFields filters the map that encodes a struct. MarshalJSON may have renamed, moved or combined the fields.
@@ -253,6 +310,8 @@ func (p jsonPart) filterFields(m Map, shown any) Map {
 		if i < 0 { // __struct__, or a key from the field tagged "rest"
 			if pair.Key == any(structKey) && isObject || textsOf(shown).contain(List{[]byte(name), pair.Value}) {
 				kept = append(kept, pair)
+			} else if pair.Key != any(structKey) {
+				p.drop(name)
 			}
 			continue
 		}
@@ -260,43 +319,50 @@ func (p jsonPart) filterFields(m Map, shown any) Map {
 		field := p.field(f.index)
 		names := []string{f.jsonName, f.goName, name, strings.ToLower(f.goName[:1]) + f.goName[1:]}
 		if n := slices.IndexFunc(names, func(name string) bool { _, ok := object[name]; return ok }); n >= 0 {
+			field.path = append(slices.Clip(p.path), names[n])
 			kept = append(kept, Pair{pair.Key, field.filterInner(pair.Value, object[names[n]])})
-		} else if term, ok := field.filterMoved(pair.Value, shown); ok {
+		} else if term, isHidden := field.filterMoved(pair.Value, isObject); term != nil {
 			kept = append(kept, Pair{pair.Key, term})
+		} else if !isHidden {
+			p.drop(f.goName)
 		}
 	}
 	return kept
 }
 
-// filterMoved filters a field that has no key of its own in shown, and reports whether it may be sent. Finding its value in
-// the JSON isn't enough, because another field may have the same value. It must be in a part that changes with the field.
-func (p jsonPart) filterMoved(term, shown any) (any, bool) {
-	if p.jsonWith == nil {
+// filterMoved filters a field that has no key of its own in the JSON. Finding its value there isn't enough, because another
+// field may have the same value. It must be in a part that changes with the field. If the field may not be sent, filterMoved
+// returns nil, and reports whether the JSON is known not to show it.
+func (p jsonPart) filterMoved(term any, inObject bool) (kept any, isHidden bool) {
+	if !p.canTry() {
 		return nil, false
 	}
-	other := reflect.New(p.value.Type()).Elem()
+	change := edit{"clear", reflect.Value.SetZero}
 	if isEmpty(p.value) {
-		fill(other)
+		change = edit{"fill", func(v reflect.Value) { v.SetZero(); fill(v) }}
 	}
-	with, without := p.jsonWith(p.value), p.jsonWith(other)
-	_, isObject := shown.(map[string]any)
+	without, elsewhere := p.try(change)
 	m, isMap := term.(Map)
 	switch inner := p.indirect(); {
-	case reflect.DeepEqual(with, without):
-		return nil, false
-	case isEmpty(p.value) && isObject: // it was omitted only because it is empty
-		return term, true
-	case !p.isShown(term, shown):
-		return nil, false
+	case reflect.DeepEqual(p.scope, without):
+		return nil, !elsewhere
+	case isEmpty(p.value) && inObject: // it was omitted only because it is empty
+		return term, false
 	case !hasFields(term):
-		return term, p.isShown(term, changes(with, without))
-	case p.isIn(shown):
-		return term, true
-	case isMap && inner.value.Kind() == reflect.Struct && planOf(inner.value.Type()).send == byKind:
-		m = inner.filterFields(m, []any{shown}) // the keys of shown belong to the outer struct
-		return m, len(m) > 0
+		if p.isShown(term, p.scope) && p.isShown(term, changes(p.scope, without)) {
+			return term, false
+		}
+	case p.isIn(p.scope):
+		return term, false
+	case planOf(inner.value.Type()).send != byKind:
+	case isMap && inner.value.Kind() == reflect.Struct:
+		if m = inner.filterFields(m, []any{p.scope}); len(m) > 0 { // the keys of the JSON belong to the outer struct
+			return m, false
+		}
+	case slices.Contains([]reflect.Kind{reflect.Slice, reflect.Array, reflect.Map}, inner.value.Kind()):
+		kept, _ = inner.filterElements(term, findTables(inner.value, p.scope, without, nil)...)
 	}
-	return nil, false
+	return kept, isEmpty(p.value)
 }
 
 // hasFields reports whether term is or contains the map of a struct.
@@ -334,7 +400,7 @@ func changes(a, b any) (parts []any) {
 }
 
 // filterPairs filters the map from a MarshalETF method, whose keys needn't match the struct's fields.
-func filterPairs(m Map, object map[string]any) (kept Map) {
+func (p jsonPart) filterPairs(m Map, object map[string]any) (kept Map) {
 	byName := make(map[string]any)
 	for key, value := range object {
 		byName[snakeCase(key)] = value
@@ -345,6 +411,8 @@ func filterPairs(m Map, object map[string]any) (kept Map) {
 			kept = append(kept, Pair{pair.Key, shown})
 		case hasKey, pair.Key == any(structKey):
 			kept = append(kept, pair)
+		default:
+			p.drop(displayText(pair.Key))
 		}
 	}
 	return kept
@@ -374,10 +442,13 @@ func (p jsonPart) isObfuscated() bool {
 	if isWrapper(v.Type()) {
 		return p.field([]int{0}).isObfuscated()
 	}
-	if p.jsonWith == nil || !v.CanInt() && !v.CanUint() && !v.CanFloat() || planOf(v.Type()).send != byKind {
+	if !v.CanInt() && !v.CanUint() && !v.CanFloat() || planOf(v.Type()).send != byKind || !p.canTry() {
 		return false
 	}
-	textsWith := func(n int) jsonTexts { return textsOf(p.jsonWith(reflect.ValueOf(n).Convert(v.Type()))) }
+	textsWith := func(n int) jsonTexts {
+		scope, _ := p.try(edit{strconv.Itoa(n), func(v reflect.Value) { v.Set(reflect.ValueOf(n).Convert(v.Type())) }})
+		return textsOf(scope)
+	}
 	before, hasChanged := textsWith(first), false
 	for text := range textsWith(second) {
 		if before[text] {
@@ -402,12 +473,24 @@ func isWrapper(t reflect.Type) bool {
 // isDistinguished reports whether replacing p.value with any of its neighbors always changes the JSON. That is true for
 // an enum that is encoded as its name, but not for a redacted or rounded value.
 func (p jsonPart) isDistinguished() bool {
-	if p.jsonWith == nil {
+	if !p.canTry() {
 		return false
 	}
-	others, key := neighbors(p.value), KeyOf(p.value.Interface())
-	others = slices.DeleteFunc(others, func(other reflect.Value) bool { return KeyOf(other.Interface()) == key })
-	return len(others) > 0 && !slices.ContainsFunc(others, func(other reflect.Value) bool { return !p.isNoticed(other) })
+	isTried, key := false, KeyOf(p.value.Interface())
+	for i, other := range neighbors(p.value) {
+		if KeyOf(other.Interface()) == key {
+			continue
+		}
+		isTried = p.isNoticed(edit{fmt.Sprint("neighbor ", i), func(v reflect.Value) {
+			if others := neighbors(v); i < len(others) {
+				v.Set(others[i])
+			}
+		}})
+		if !isTried {
+			break
+		}
+	}
+	return isTried
 }
 
 // neighbors returns values that differ from v in one digit, or in one part of a time.
@@ -458,37 +541,56 @@ func textsOf(shown any) jsonTexts {
 // contain reports whether every string, number and boolean in term occurs in texts, either alone or as whole words
 // within a longer string.
 func (texts jsonTexts) contain(term any) bool {
-	isMissing := func(term any) bool { return !texts.contain(term) }
-	switch t := term.(type) {
-	case List:
-		return !slices.ContainsFunc(t, isMissing)
-	case Map:
-		if !isScalar(t.module()) {
-			return !slices.ContainsFunc(t, func(p Pair) bool {
-				_, isField := p.Key.(gen.Atom)
-				return !isField && isMissing(p.Key) || isMissing(p.Value)
-			})
+	index := sync.OnceValue(texts.index)
+	return !slices.ContainsFunc(leavesOf(term), func(leaf any) bool {
+		text, ok := scalarText(leaf)
+		if isNull(leaf) || ok && texts[text] {
+			return false
+		}
+		if number, ok := parseDecimal(text); ok && index()[number.normalized()] != nil {
+			return false
+		}
+		word := slices.MinFunc(strings.Split(strings.TrimSpace(words(text)), " "), func(a, b string) int {
+			return len(index()[a]) - len(index()[b])
+		})
+		return text == "" || !slices.ContainsFunc(index()[word], func(other string) bool {
+			return strings.Contains(other, text) && strings.Contains(words(other), words(text))
+		})
+	})
+}
+
+// index lists the numbers by their normalized value, and the other texts by each of their words.
+func (texts jsonTexts) index() map[any][]string {
+	index := make(map[any][]string)
+	for text := range texts {
+		if number, ok := parseDecimal(text); ok {
+			index[number.normalized()] = []string{text}
+			continue
+		}
+		for word := range strings.SplitSeq(strings.TrimSpace(words(text)), " ") {
+			index[word] = append(index[word], text)
 		}
 	}
-	text, ok := scalarText(term)
-	if isNull(term) || ok && texts[text] {
-		return true
+	return index
+}
+
+// leavesOf returns the single values in a term, including the keys of maps, but not the names of fields.
+func leavesOf(term any) (leaves []any) {
+	list, isList := term.(List)
+	m, isMap := term.(Map)
+	if !isList && (!isMap || isScalar(m.module())) {
+		return []any{term}
 	}
-	_, isNumber := parseDecimal(text)
-	for other := range texts {
-		if isNumber {
-			if _, isOtherNumber := parseDecimal(other); isOtherNumber {
-				if !differs(text, other) {
-					return true
-				}
-				continue
-			}
-		}
-		if text != "" && strings.Contains(other, text) && strings.Contains(words(other), words(text)) {
-			return true
-		}
+	for _, elem := range list {
+		leaves = append(leaves, leavesOf(elem)...)
 	}
-	return false
+	for _, p := range m {
+		if _, isField := p.Key.(gen.Atom); !isField && p.Key != nil {
+			leaves = append(leaves, leavesOf(p.Key)...)
+		}
+		leaves = append(leaves, leavesOf(p.Value)...)
+	}
+	return leaves
 }
 
 // words returns the words and numbers in s, separated and surrounded by spaces.

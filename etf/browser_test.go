@@ -1,10 +1,13 @@
 package etf
 
 import (
+	"cmp"
 	"database/sql"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -244,7 +247,7 @@ func TestForJSONHidesWhatJSONHides(t *testing.T) {
 		{&lockedPlayer{player: ann}, `%{alive: true, name: "Ann"}`},
 		{&lockedPlayer{player: player{Name: "Ann"}}, `%{alive: false, name: "Ann"}`},
 		{game{[]player{ann}, ann}, `%{players: [%{alive: true, name: "Ann"}], winner: %{alive: true, name: "Ann"}}`},
-		{lobby{[]player{ann}, ann}, `%{host: %{alive: true, name: "Ann"}}`},
+		{lobby{[]player{ann}, ann}, `%{host: %{alive: true, name: "Ann"}, players: [%{alive: true, name: "Ann"}]}`},
 		{struct {
 			Tokens []apiToken `etf:",atom"`
 		}{[]apiToken{"secret"}}, `%{tokens: ["[redacted]"]}`},
@@ -285,4 +288,171 @@ func TestForJSONKeepsWhatJSONShows(t *testing.T) {
 		require.NoError(t, err, "%T", in)
 		require.Equal(t, FormatElixir(term, 1000), got, "%T", in)
 	}
+}
+
+// view is a value whose JSON comes from a function.
+type view[T any] struct {
+	Lines T
+	show  func(T) any `etf:"-"`
+}
+
+func (v view[T]) MarshalJSON() ([]byte, error) { return json.Marshal(v.show(v.Lines)) }
+
+// under returns a view whose JSON has the lines under the given key.
+func under[T any](key string, lines T, show func(T) any) view[T] {
+	return view[T]{lines, func(lines T) any { return map[string]any{key: show(lines)} }}
+}
+
+type orderLine struct {
+	SKU          string
+	Count, Stock int
+	Gift, Fraud  bool
+}
+
+// public renames Count, moves Gift, and hides Stock and Fraud.
+func (l orderLine) public() any {
+	return map[string]any{"sku": l.SKU, "quantity": l.Count, "details": map[string]any{"wrapped": l.Gift}}
+}
+
+func showEach[T any](show func(T) any) func([]T) any {
+	return func(all []T) any {
+		var rows []any
+		for _, one := range all {
+			rows = append(rows, show(one))
+		}
+		return rows
+	}
+}
+
+func showValues[K comparable](lines map[K]orderLine) any {
+	rows := make(map[K]any)
+	for key, l := range lines {
+		rows[key] = l.public()
+	}
+	return rows
+}
+
+func TestForJSONKeepsMovedFieldsOfElements(t *testing.T) {
+	const a, b = `%{count: 2, gift: true, sku: "mug"}`, `%{count: 7, gift: false, sku: "cap"}`
+	mug, hat := orderLine{"mug", 2, 2, true, true}, orderLine{"cap", 7, 2, false, false}
+	lines, public := []orderLine{mug, hat}, showEach(orderLine.public)
+	sorted := func(compare func(a, b orderLine) int) func([]orderLine) any {
+		return func(lines []orderLine) any { return public(slices.SortedStableFunc(slices.Values(lines), compare)) }
+	}
+	bySKU := sorted(func(a, b orderLine) int { return cmp.Compare(a.SKU, b.SKU) })
+	for _, key := range []string{"lines", "items"} {
+		for name, tt := range map[string]struct {
+			in   any
+			want string
+		}{
+			"slice":    {under(key, lines, public), "[" + a + ", " + b + "]"},
+			"array":    {under(key, [2]orderLine(lines), func(l [2]orderLine) any { return public(l[:]) }), "[" + a + ", " + b + "]"},
+			"map":      {under(key, map[string]orderLine{"a": mug, "b": hat}, showValues), `%{"a" => ` + a + `, "b" => ` + b + "}"},
+			"pointers": {under(key, []*orderLine{&mug, &hat}, showEach((*orderLine).public)), "[" + a + ", " + b + "]"},
+			"nested":   {under(key, [][]orderLine{{mug}, {hat, mug}}, showEach(public)), "[[" + a + "], [" + b + ", " + a + "]]"},
+			"sorted":   {under(key, lines, bySKU), "[" + b + ", " + a + "]"},
+			"interfaces": {under(key, []any{mug, &hat, player{"Ann", true, true}}, showEach(func(v any) any {
+				if p, ok := v.(player); ok {
+					return map[string]any{"nick": p.Name, "playing": p.Alive}
+				}
+				return v.(interface{ public() any }).public()
+			})), "[" + a + ", " + b + `, %{alive: true, name: "Ann"}]`},
+			"sorted by a hidden field": {under(key, lines, sorted(func(a, b orderLine) int {
+				return cmp.Compare(fmt.Sprint(a.Fraud), fmt.Sprint(b.Fraud))
+			})), "[" + b + ", " + a + "]"},
+			"hidden in one element": {under(key, []orderLine{mug, {"cap", 2, 2, true, false}}, showEach(func(l orderLine) any {
+				if l.SKU == "cap" {
+					return map[string]any{"sku": l.SKU, "rank": 2, "new": true}
+				}
+				return l.public()
+			})), "[" + a + `, %{sku: "cap"}]`},
+			"reformatted": {under(key, lines, showEach(func(l orderLine) any {
+				return map[string]any{"count": float64(l.Count) / 100, "left": (time.Duration(l.Stock) * time.Second).String()}
+			})), "[%{count: 0.02, stock: 2}, %{count: 0.07, stock: 2}]"},
+		} {
+			got, err := forJSON(tt.in)
+			require.NoError(t, err, "%s under %s", name, key)
+			require.Equal(t, "%{lines: "+tt.want+"}", got, "%s under %s", name, key)
+		}
+	}
+}
+
+func TestForJSONFollowsReshapedCollections(t *testing.T) {
+	const a, b = `%{count: 2, gift: true, sku: "mug"}`, `%{count: 7, gift: false, sku: "cap"}`
+	mug, hat := orderLine{"mug", 2, 2, true, true}, orderLine{"cap", 7, 2, false, false}
+	for name, tt := range map[string]struct {
+		in   any
+		want string
+	}{
+		"integer keys": {under("items", map[int]orderLine{1: mug}, showValues), "%{1 => " + a + "}"},
+		"map as a list": {under("items", map[string]orderLine{"mug": mug, "cap": hat}, func(m map[string]orderLine) any {
+			if len(m) == 0 {
+				return nil
+			}
+			return []any{m["mug"].public(), m["cap"].public()}
+		}), `%{"cap" => ` + b + `, "mug" => ` + a + "}"},
+		"columns": {view[[]orderLine]{[]orderLine{mug, hat}, func(lines []orderLine) any {
+			counts, gifts := map[string]int{}, []bool{}
+			for _, l := range lines {
+				counts[l.SKU], gifts = l.Count, append(gifts, l.Gift)
+			}
+			return map[string]any{"counts": counts, "gifts": gifts}
+		}}, "[" + a + ", " + b + "]"},
+		"grouped, with a hidden boolean": {under("lines", []player{{"Ann", true, true}}, func(all []player) any {
+			return map[string]any{"red": []any{all[0].public()}}
+		}), `%{"red" => [%{"alive" => true, "name" => "Ann"}]}`},
+	} {
+		got, err := forJSON(tt.in)
+		require.NoError(t, err, name)
+		require.Equal(t, "%{lines: "+tt.want+"}", got, name)
+	}
+}
+
+func TestForJSONReportsFieldsThatItCannotJudge(t *testing.T) {
+	lines := []orderLine{{"mug", 2, 2, true, true}}
+	for _, tt := range []struct {
+		in   any
+		want []string
+	}{
+		{under("lines", lines, showEach(orderLine.public)), nil},
+		{sealed{"secret"}, nil},
+		{login{"ada", "secret", true}, []string{"login.Hash"}},
+		{&lockedLogin{Name: "ada", Hash: "secret"}, []string{"lockedLogin.Hash"}},
+		{operator{"ada", "secret"}, []string{"operator.key"}},
+		{view[[]orderLine]{lines, func(lines []orderLine) any {
+			return map[string]any{"lines": []any{lines[0].public()}, "stock": lines[0].Stock}
+		}}, []string{"orderLine.Stock"}},
+	} {
+		var got []string
+		e := Encoder{ForJSON: true, Dropped: func(_ reflect.Type, fields []string) { got = append(got, fields...) }}
+		_, err := e.AppendTerm(nil, []any{tt.in})
+		require.NoError(t, err)
+		require.Equal(t, tt.want, got, "%T", tt.in)
+	}
+}
+
+func TestForJSONDoesNotTrustCopiesThatChangeTheJSON(t *testing.T) {
+	spy := &player{"Ann", true, true}
+	got, err := forJSON(under("lines", []*player{spy}, showEach(func(p *player) any {
+		if p == spy {
+			return p.public()
+		}
+		return map[string]any{"name": p.Name, "alive": p.Alive, "guilty": p.Impostor}
+	})))
+	require.NoError(t, err)
+	require.Equal(t, `%{lines: [%{alive: true, name: "Ann"}]}`, got)
+}
+
+func TestForJSONCallsMethodEquallyOftenForLargeCollections(t *testing.T) {
+	calls := func(n int) (count int) {
+		lines := slices.Repeat([][]orderLine{{{"mug", 2, 2, true, true}, {"cap", 7, 2, false, false}}}, n)
+		got, err := forJSON(under("items", lines, func(lines [][]orderLine) any {
+			count++
+			return showEach(showEach(orderLine.public))(lines)
+		}))
+		require.NoError(t, err)
+		require.Contains(t, got, "count: 7")
+		return count
+	}
+	require.Equal(t, calls(2), calls(200))
 }

@@ -45,10 +45,12 @@ type Encoder struct {
 	// Fields with the tag json:"-" are omitted, and a json.RawMessage is encoded as the value that it contains. If a
 	// type has a MarshalJSON method, the fields that the method leaves out are omitted, and the values that it masks or
 	// obfuscates are replaced by its output. A number or time that the method merely writes in another format, such as
-	// the name of an enum, is encoded as usual. A field that the method renames or moves is omitted too if the Encoder
-	// can't try the method on a modified copy: in a struct with a lock, in the elements of a slice or map, and in the
-	// result of MarshalETF.
+	// the name of an enum, is encoded as usual. So is a field that the method renames or moves.
 	ForJSON bool
+	// Dropped, if not nil, receives the fields that ForJSON omits from a value of type t because it can't tell whether
+	// the type's MarshalJSON method shows them. That happens if the JSON depends on a field but doesn't contain its value,
+	// or if the method can't be tried on a modified copy, as with a struct with a lock or the result of MarshalETF.
+	Dropped func(t reflect.Type, fields []string)
 	// SpliceFrom is the size in bytes at or above which a string is not copied to the output. Such strings are added
 	// to Spliced instead, and the caller must insert them. If zero, all strings are copied.
 	SpliceFrom int

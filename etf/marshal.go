@@ -141,7 +141,7 @@ func (p *plan) newEncoder(t reflect.Type) encodeFunc {
 
 // termOf returns the term that encode would append for v.
 func (e *Encoder) termOf(encode encodeFunc, v reflect.Value, depth int) (term any, err error) {
-	data, err := encode(&Encoder{ForJSON: e.ForJSON, NilAsUndefined: e.NilAsUndefined, internal: true}, nil, v, depth)
+	data, err := encode(&Encoder{ForJSON: e.ForJSON, Dropped: e.Dropped, NilAsUndefined: e.NilAsUndefined, internal: true}, nil, v, depth)
 	if err == nil {
 		err = (&Decoder{internal: true}).unmarshal(data, &term)
 	}

@@ -24,15 +24,16 @@ const eventStruct gen.Atom = "Elixir.Phoenix.Socket.Broadcast"
 
 // BroadcastEvent sends an event to all clients of a channel, like MyAppWeb.Endpoint.broadcast/3. The payload must be a
 // struct or a map that can be represented as JSON. It is converted as by etf.Marshal, but fields tagged json:"-" are
-// omitted, and so is what a MarshalJSON method is found to hide (see ForJSON in [etf.Encoder]). A json.RawMessage is replaced
-// by the value that it contains, so to send exactly what json.Marshal returns, pass that as the payload. Clients receive
-// dates, times and decimals as strings.
+// omitted, and so is what a MarshalJSON method is found to hide (see ForJSON in [etf.Encoder]). If that is unclear for a
+// field, it is omitted too, and a warning is logged once for the type. A json.RawMessage is replaced by the value that it
+// contains, so to send exactly what json.Marshal returns, pass that as the payload. Clients receive dates, times and decimals
+// as strings.
 //
 // Processes that subscribe to the topic receive a %Phoenix.Socket.Broadcast{}, even on nodes without the phoenix
 // library. Before the first event is sent to a node, BroadcastEvent checks whether that node has the library. See
 // [PubSub.Broadcast] for ordering and errors.
 func (ps *PubSub) BroadcastEvent(ctx context.Context, topic, name string, payload any) error {
-	term, err := jsonObject(payload)
+	term, err := ps.app.jsonObject(payload)
 	if err == nil {
 		err = checkText(topic, name)
 	}

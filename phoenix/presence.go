@@ -48,7 +48,7 @@ func (p *Presence) List(ctx context.Context, topic string, v any) error {
 // The entry is held by an Erlang node. If that node leaves the cluster, the entry moves to another one. Other nodes may
 // then see the entry twice until they consider the first node down, which takes 30 seconds by default.
 func (p *Presence) Track(ctx context.Context, topic, key string, meta any) (*Tracked, error) {
-	term, err := jsonObject(meta)
+	term, err := p.app.jsonObject(meta)
 	if err == nil {
 		err = checkText(topic, key)
 	}
@@ -121,7 +121,7 @@ type Tracked struct {
 
 // Update replaces the metadata.
 func (t *Tracked) Update(ctx context.Context, meta any) error {
-	term, err := jsonObject(meta)
+	term, err := t.presence.app.jsonObject(meta)
 	if err != nil {
 		return fmt.Errorf("update %s in %s: %w", t.key, t.topic, err)
 	}
