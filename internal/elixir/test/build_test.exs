@@ -63,6 +63,14 @@ defmodule Gonode.BuildTest do
     Build.run(Service.client(Shop.Stock, name: :stock, dir: "native/stock"), setup)
   end
 
+  # Creates a version of a module, in a directory that the program's go.mod refers to.
+  defp library(name, version, code \\ "") do
+    dir = "#{name}-#{version}"
+    write("#{dir}/go.mod", "module example.org/#{name}\ngo 1.26\n")
+    write("#{dir}/#{name}.go", "package #{name}\n#{code}\n")
+    write(@go_mod, "replace example.org/#{name} #{version} => ../../#{dir}\n", [:append])
+  end
+
   defp executable, do: Path.join(Mix.Project.compile_path(), "stock")
   defp build_info, do: Gonode.Go.run!(".", ["version", "-m", executable()], [])
   defp remove_go, do: System.put_env("PATH", "/missing")
@@ -155,6 +163,70 @@ defmodule Gonode.BuildTest do
 
     write("native/stock/new.go", ~s(package main\nimport _ "example.org/missing"\n))
     assert_raise RuntimeError, ~r"go get example.org/missing", &build/0
+  end
+
+  describe "versions" do
+    # gonode requires a module that the program doesn't import, and that needs a newer library.
+    setup do
+      library("library", "v1.0.0")
+      library("library", "v1.1.0", "const New = 1")
+      library("unused", "v1.0.0")
+      write("unused-v1.0.0/go.mod", "require example.org/library v1.1.0\n", [:append])
+      write("stub/go.mod", "require example.org/unused v1.0.0\n", [:append])
+      write(@go_mod, "require example.org/library v1.0.0\n", [:append])
+      write("native/stock/use.go", ~s(package main\nimport _ "example.org/library"\n))
+    end
+
+    test "are those that go build selects" do
+      Gonode.Go.run!("native/stock", ["build", "-o", executable()], [])
+      assert build_info() =~ "library-v1.0.0"
+      build()
+      assert build_info() =~ "library-v1.0.0"
+      refute_received {:mix_shell, _, _}
+    end
+
+    test "stay pinned if gonode is elsewhere, and needs more than go.mod knows" do
+      library("extra", "v1.0.0")
+      write("stub/go.mod", "require example.org/extra v1.0.0\n", [:append])
+      write("stub/node.go", ~s(import _ "example.org/extra"\n), [:append])
+      go_mod = String.replace(File.read!(@go_mod), "../../stub", "../../deps/gonode")
+      write(@go_mod, go_mod)
+      build()
+      assert build_info() =~ "library-v1.0.0"
+      assert File.read!(@go_mod) == go_mod
+      refute File.exists?("native/stock/go.sum")
+    end
+
+    test "follow the program's replacements, and otherwise those of gonode" do
+      library("extra", "v1.0.0")
+      write(@go_mod, String.replace(File.read!(@go_mod), ~r/replace.*extra.*/, ""))
+      write("stub/node.go", ~s(import _ "example.org/extra"\n), [:append])
+
+      write(
+        "stub/go.mod",
+        """
+        require example.org/extra v1.0.0
+        replace example.org/extra => #{inspect(Path.expand("extra-v1.0.0"))}
+        replace example.org/library => #{inspect(Path.expand("library-v1.1.0"))}
+        """,
+        [:append]
+      )
+
+      build()
+      assert build_info() =~ "library-v1.0.0"
+    end
+
+    test "are raised, with a notice, only if the program can't be built otherwise" do
+      use_go = ~s(package main\nimport "example.org/library"\nvar _ = library.New\n)
+      write("native/stock/use.go", use_go)
+      build()
+      assert build_info() =~ "library-v1.1.0"
+      assert notice() =~ ~r/other versions.*undefined: library.New/s
+
+      write("native/stock/use.go", "var _ = typo\n", [:append])
+      assert_raise RuntimeError, ~r/undefined: typo/, &build/0
+      refute_received {:mix_shell, _, _}
+    end
   end
 
   test "a program that is built needs no Go until it changes" do

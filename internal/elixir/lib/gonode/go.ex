@@ -3,12 +3,19 @@ defmodule Gonode.Go do
 
   @type env :: [{String.t(), String.t()}]
 
-  @doc "Runs the go command in `dir`, and returns its output. Raises if it fails."
+  @doc "Runs the go command in `dir`, and returns its output."
+  @spec run(Path.t(), [String.t()], env()) :: {:ok | :error, String.t()}
+  def run(dir, args, env) do
+    {output, status} = System.cmd("go", args, cd: dir, env: env, stderr_to_stdout: true)
+    {if(status == 0, do: :ok, else: :error), output}
+  end
+
+  @doc "Like `run/3`, but raises if the command fails."
   @spec run!(Path.t(), [String.t()], env()) :: String.t()
   def run!(dir, args, env) do
-    case System.cmd("go", args, cd: dir, env: env, stderr_to_stdout: true) do
-      {output, 0} -> output
-      {output, _} -> raise "go #{hd(args)} failed in #{dir}:\n#{output}"
+    case run(dir, args, env) do
+      {:ok, output} -> output
+      {:error, output} -> raise "go #{hd(args)} failed in #{dir}:\n#{output}"
     end
   end
 

@@ -22,7 +22,8 @@ defmodule Mix.Gonode.Generator do
   def from_child!(module, options, args \\ []) do
     %{program: program} = client = Service.client(module, Keyword.delete(options, :fingerprint))
     Build.ensure_possible!(program)
-    path = build!(program.dir, ".", program.name, Workspace.setup(program).env)
+    setup = Workspace.setup(program, Workspace.host_env(program.dir))
+    path = build!(program.dir, ".", program.name, setup.env)
     Parent.start_node()
 
     case Child.start_link(client, path: path, args: args, env: [GONODE_LOG_LEVEL: "warn"]) do
@@ -49,7 +50,8 @@ defmodule Mix.Gonode.Generator do
   def from_node!(args) do
     System.find_executable("go") || raise "generating a module needs go in the PATH"
     dir = Workspace.gonode().dir
-    path = build!(dir, "./cmd/gonode", "gonode", [{"GOWORK", "off"} | Go.env!(dir)])
+    env = [{"GOWORK", "off"} | Go.env!(dir)] ++ Workspace.host_env(dir)
+    path = build!(dir, "./cmd/gonode", "gonode", env)
 
     case System.cmd(path, ["client", "--package" | args]) do
       {source, 0} -> source
@@ -61,7 +63,7 @@ defmodule Mix.Gonode.Generator do
   defp build!(dir, package, name, env) do
     file = Program.file_name(%{name: name})
     path = Path.join([Mix.Project.manifest_path(), "gonode", name, file])
-    Go.run!(dir, ["build", "-o", path, package], env ++ Workspace.host_env(dir))
+    Go.run!(dir, ["build", "-o", path, package], env)
     path
   end
 

@@ -2,8 +2,12 @@ defmodule Mix.Gonode.Workspace do
   @moduledoc """
   Makes the go command use the version of gonode that Mix has fetched.
 
-  A `go.work` file in the build directory joins the program's module and gonode. It also works
-  where the `replace` directive in the program's `go.mod` doesn't, as in a dependency.
+  A `go.work` file in the build directory replaces gonode, and leaves the other versions to the
+  program's `go.mod`. It also works where the `replace` directive in that file doesn't, as in a
+  dependency, and where gonode needs more than the file lists.
+
+  If the program can't be built that way, gonode joins the workspace as a second module. Then all
+  of its dependencies count, even those that the program doesn't import.
   """
 
   alias Gonode.Build
@@ -21,32 +25,62 @@ defmodule Mix.Gonode.Workspace do
           replace: [String.t()]
         }
 
-  @doc "Writes the workspace of a program, and returns how to build the program in it."
-  @spec setup(Program.t()) :: Build.setup()
-  def setup(program) do
+  @doc "Writes the workspace of a program, and returns how to build the program in it with `env`."
+  @spec setup(Program.t(), Go.env()) :: Build.setup()
+  def setup(program, env \\ []) do
     gonode = gonode()
     [file, flags] = Go.settings!(program.dir, ["GOMOD", "GOFLAGS"])
     File.regular?(file) || raise "#{program.dir} is not in a Go module: run go mod init there"
-
-    path = Path.join([Mix.Project.manifest_path(), "gonode", program.name, "go.work"])
-    File.mkdir_p!(Path.dirname(path))
-    File.write!(path, render(read(file), gonode))
-
-    # Mix recompiles the dependents of a package that it has fetched whenever that changes.
-    pinned = if Mix.Project.deps_scms()[:gonode].fetchable?(), do: [gonode.dir], else: []
+    go_mod = read(file)
 
     # A workspace refuses -mod=mod, and has no vendor directory.
     flags = Go.flags(String.replace(flags, ~r/(^|\s)--?mod=\w+/, ""))
-    advise = fn -> check_go_mod(program.dir, flags) end
-    %{env: [{"GOWORK", path}, flags], pinned: pinned, advise: advise}
+
+    [alone, joined] =
+      for kind <- [:alone, :joined],
+          do: [{"GOWORK", write(program, go_mod, gonode, kind)}, flags | env]
+
+    env =
+      if gonode.name in names(go_mod.require), do: choose(program, alone, joined), else: joined
+
+    # Mix recompiles the dependents of a package that it has fetched whenever that changes.
+    pinned = if Mix.Project.deps_scms()[:gonode].fetchable?(), do: [gonode.dir], else: []
+    %{env: env, pinned: pinned, advise: fn -> check_go_mod(program.dir, flags) end}
   end
+
+  defp write(program, go_mod, gonode, kind) do
+    path = Path.join([Mix.Project.manifest_path(), "gonode", program.name, "#{kind}.work"])
+    File.mkdir_p!(Path.dirname(path))
+    File.write!(path, render(go_mod, gonode, kind))
+
+    # Go would need the network for checksums that the program's go.sum lacks.
+    with {:ok, sums} <- File.read(Path.join(gonode.dir, "go.sum")),
+         do: File.write!(path <> ".sum", sums)
+
+    path
+  end
+
+  defp choose(%{dir: dir}, alone, joined) do
+    with {:error, output} <- compile(dir, alone),
+         {:ok, _} <- compile(dir, joined) do
+      Mix.shell().info(
+        "Building #{dir} with other versions than its go.mod selects, because with those:\n" <>
+          String.trim(output)
+      )
+
+      joined
+    else
+      _ -> alone
+    end
+  end
+
+  # Go caches the compiled packages, so the build that follows only has to link them.
+  defp compile(dir, env), do: Go.run(dir, ["list", "-export", "-f", "{{/* nothing */}}"], env)
 
   # Editors and go test don't use the workspace, so they need a go.mod that lists what gonode needs.
   defp check_go_mod(dir, flags) do
-    options = [cd: dir, env: [flags, {"GOPROXY", "off"}], stderr_to_stdout: true]
-    {output, status} = System.cmd("go", ["list", "-deps", "-test"], options)
-
-    if status != 0 and output =~ ~r/updates to go.mod needed|missing go.sum entry|go mod tidy/ do
+    with {:error, output} <- Go.run(dir, ["list", "-deps", "-test"], [flags, {"GOPROXY", "off"}]),
+         true <- output =~ ~r/updates to go.mod needed|missing go.sum entry|go mod tidy/ do
       Mix.shell().info("Run go mod tidy in #{dir}; go test and editors need an updated go.mod")
     end
   end
@@ -76,30 +110,39 @@ defmodule Mix.Gonode.Workspace do
     }
   end
 
-  @doc "Returns the `go.work` file for a program's module and gonode."
-  @spec render(go_mod(), go_mod()) :: String.t()
-  def render(program, gonode) do
+  @doc "Returns the `go.work` file for a program's module, alone or joined by gonode."
+  @spec render(go_mod(), go_mod(), :alone | :joined) :: String.t()
+  def render(program, gonode, kind \\ :joined) do
     go = Enum.max_by([program.go, gonode.go], &version/1)
-    uses = for dir <- Enum.uniq([program.dir, gonode.dir]), do: inspect(dir)
 
-    # Go reads the go.mod of the required version, even though the workspace overrides it.
-    own =
-      for requirement <- Enum.uniq(program.require),
-          hd(String.split(requirement)) == gonode.name,
-          do: "#{requirement} => #{inspect(gonode.dir)}"
-
-    # In a workspace, Go ignores the toolchain and godebug directives of the modules. Without
-    # gonode's own replacements, an older copy of them in the program would be a conflict.
-    directives = [
-      go: [go],
-      toolchain: program.toolchain,
-      godebug: program.godebug,
-      use: uses,
-      replace: own ++ gonode.replace
-    ]
+    # In a workspace, Go ignores the toolchain and godebug directives of the modules.
+    directives =
+      [go: [go], toolchain: program.toolchain, godebug: program.godebug] ++
+        modules(program, gonode, kind)
 
     for {verb, values} <- directives, value <- values, into: "", do: "#{verb} #{value}\n"
   end
+
+  defp modules(program, gonode, :alone) do
+    missing = Enum.reject(gonode.replace, &(name(&1) in names(program.replace)))
+    [use: [inspect(program.dir)], replace: ["#{gonode.name} => #{inspect(gonode.dir)}" | missing]]
+  end
+
+  defp modules(program, gonode, :joined) do
+    # Go reads the go.mod of the required version, even though the workspace overrides it.
+    own =
+      for requirement <- Enum.uniq(program.require),
+          name(requirement) == gonode.name,
+          do: "#{requirement} => #{inspect(gonode.dir)}"
+
+    # Without gonode's own replacements, an older copy of them in the program would be a conflict.
+    uses = for dir <- Enum.uniq([program.dir, gonode.dir]), do: inspect(dir)
+    [use: uses, replace: own ++ gonode.replace]
+  end
+
+  # Returns the module that a require or replace directive is about.
+  defp name(value), do: hd(String.split(value))
+  defp names(values), do: Enum.map(values, &name/1)
 
   # A directive has one value, or a block with one value on each line.
   defp directives(text, verb) do
