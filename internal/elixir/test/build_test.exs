@@ -2,7 +2,7 @@ defmodule Gonode.BuildTest do
   # The program and its gonode are stubs, which Go builds in a moment.
   use ExUnit.Case
 
-  alias Gonode.{Build, Service}
+  alias Gonode.{Build, Executables, Service}
   alias Mix.Gonode.Workspace
 
   @main "native/stock/main.go"
@@ -87,7 +87,41 @@ defmodule Gonode.BuildTest do
 
     assert Path.wildcard("**/stock") == ["_build/test/lib/shop/ebin/stock", "native/stock"]
     refute File.exists?(Path.join(Mix.Project.app_path(), "priv"))
+    assert notice() =~ "Deleted #{@prebuilt}"
     refute_received {:mix_shell, _, _}
+  end
+
+  test "an executable that has lost its permissions is repaired, even without Go" do
+    build = build()
+    remove_go()
+
+    for compile <- [fn -> refute Build.recompile?(build) end, &build/0] do
+      File.chmod!(executable(), 0o644)
+      compile.()
+      assert System.cmd(executable(), []) == {"", 0}
+    end
+  end
+
+  test "an executable is removed with the last module that runs it" do
+    register = fn file, dir ->
+      write(file, ~s(use Gonode.Service, dir: "#{dir}"))
+      %{program: program} = Service.client(Shop.Stock, name: :stock, dir: dir)
+      Executables.register(program, Path.expand(file))
+      write(Path.join(Mix.Project.compile_path(), program.name), "")
+    end
+
+    register.("stock.ex", "native/stock")
+    register.("prices.ex", "native/stock")
+    register.("mail.ex", "native/mail")
+    register.("mail.ex", "native/mailer")
+    assert Enum.sort(File.ls!(Mix.Project.compile_path())) == ["mailer", "stock"]
+
+    build = build()
+    File.rm!("prices.ex")
+    refute Build.recompile?(build)
+    File.rm!("stock.ex")
+    assert Build.recompile?(build)
+    assert File.ls!(Mix.Project.compile_path()) == ["mailer"]
   end
 
   test "a module that an earlier version has compiled is compiled again" do
@@ -273,6 +307,11 @@ defmodule Gonode.BuildTest do
     refute Build.recompile?(build)
     write(@prebuilt, "second")
     assert Build.recompile?(build)
+
+    copy = Path.join(Mix.Project.app_path(), @prebuilt)
+    write(copy, "#!/bin/sh\n")
+    build()
+    assert System.cmd(copy, []) == {"", 0}
   end
 
   test "a script is told to use a project" do

@@ -21,7 +21,9 @@ defmodule Gonode.ChildTest do
   @tag :capture_log
   test "an executable that can't run is explained", %{client: client, dir: dir} do
     path = Path.join(dir, "program")
-    assert start_error(client, path) =~ "has not been built"
+    assert start_error(client, path) =~ ~r/has not been built.*mix deps.compile/
+    File.write!(path, "")
+    assert start_error(client, path) =~ "chmod +x"
 
     for {content, expected} <- [
           {"\x7FELF for another platform", "another platform"},

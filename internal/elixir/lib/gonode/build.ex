@@ -2,6 +2,7 @@ defmodule Gonode.Build do
   @moduledoc "Builds a Go program while Mix compiles its module, and detects when it has changed."
 
   alias Gonode.Child
+  alias Gonode.Executables
   alias Gonode.Go
   alias Gonode.Program
   alias Gonode.Settings
@@ -40,6 +41,7 @@ defmodule Gonode.Build do
         problem -> fall_back(program, problem)
       end
 
+    make_executable(program)
     Child.refresh(client)
     Child.check(client)
     %{client: client, setup: setup, sources: sources, checksum: checksum, state: state(program)}
@@ -56,6 +58,9 @@ defmodule Gonode.Build do
   """
   @spec recompile?(t() | map()) :: boolean()
   def recompile?(%{client: client, state: _} = build) do
+    # Mix also asks a module whose file has just been deleted.
+    Executables.remove_unused()
+    make_executable(client.program)
     stale? = stale?(build)
     if not stale? and Child.refresh(client), do: Child.check(client)
     stale?
@@ -159,11 +164,23 @@ defmodule Gonode.Build do
     app = Mix.Project.app_path()
 
     if Program.built_path(program) != prebuilt do
-      File.rm(prebuilt)
+      if File.rm(prebuilt) == :ok,
+        do: Mix.shell().info("Deleted #{prebuilt}, because Mix builds #{program.dir} into ebin")
 
       if File.rm(Path.join(app, prebuilt)) == :ok,
         do: Enum.each(["priv/native", "priv"], &File.rmdir(Path.join(app, &1)))
     end
+  end
+
+  # CI artifacts may lose their permissions, and Go doesn't rewrite a file that is up to date.
+  defp make_executable(program) do
+    for path <- [
+          output(program),
+          Path.join(Mix.Project.app_path(), Program.prebuilt_path(program))
+        ],
+        {:ok, %{mode: mode}} <- [File.stat(path)],
+        Bitwise.band(mode, 0o111) == 0,
+        do: File.chmod(path, Bitwise.bor(mode, 0o111))
   end
 
   defp stale?(%{client: %{program: program}} = build) do

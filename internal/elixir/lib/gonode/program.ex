@@ -117,7 +117,12 @@ defmodule Gonode.Program do
 
   def explain_exit(path, {:error, :enoent}, _silent?) do
     "can't run #{path}: :enoent\n" <>
-      "The Go program has not been built. Compile its application with go in the PATH."
+      "The Go program has not been built. With go in the PATH, run mix compile, " <>
+      "or mix deps.compile if the program belongs to a dependency."
+  end
+
+  def explain_exit(path, {:error, :eacces}, _silent?) do
+    "can't run #{path}: :eacces\nIf it has lost its permissions, run chmod +x on it."
   end
 
   def explain_exit(path, {:error, reason}, _silent?), do: "can't run #{path}: #{inspect(reason)}"

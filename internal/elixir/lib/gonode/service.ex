@@ -39,8 +39,9 @@ defmodule Gonode.Service do
       local package that the program imports, causes a build. After you change Go or its settings,
       run `mix compile --force`. Other environments run `go build` every time.
 
-    * The build ignores `vendor` and `go.work`. It records no Git commit in the executable, unless
-      `GOFLAGS` has `-buildvcs`.
+    * The program's `go.mod` selects the versions of all modules but gonode, unless the program
+      can't be built with them. The build ignores `vendor` and `go.work`. It records no Git
+      commit in the executable, unless `GOFLAGS` has `-buildvcs`.
 
     * The program's node is named after this one, the application and the program, such as
       `web1_shop_stock@host` for `web1@host`, or `shop_stock@host` for `shop@host`.
@@ -140,6 +141,7 @@ defmodule Gonode.Service do
 
   defp child_functions do
     quote do
+      Gonode.Executables.register(@client.program, __ENV__.file)
       @gonode_build Gonode.Build.run(@client, &Mix.Gonode.Workspace.setup/1)
       for file <- Gonode.Build.project_files(@gonode_build), do: @external_resource(file)
 

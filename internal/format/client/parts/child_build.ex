@@ -4,6 +4,7 @@
 
   client = Elixir.MODULE.__client__()
   Gonode.Child.resume(client)
+  Gonode.Executables.register(client.program, __ENV__.file)
   @build Gonode.Build.run(client)
   for file <- Gonode.Build.project_files(@build), do: @external_resource(file)
 

@@ -1,0 +1,51 @@
+defmodule Gonode.Executables do
+  @moduledoc """
+  Removes the executables that no module needs any longer, so that they don't end up in releases.
+
+  Mix doesn't delete them with their modules, so a manifest lists the file of each module.
+  """
+
+  alias Gonode.Program
+
+  @doc "Records that the module in `file` runs a program, and removes unused executables."
+  @spec register(Program.t(), Path.t()) :: :ok
+  def register(program, file) do
+    entry = {Program.file_name(program), Path.relative_to_cwd(file), program.dir}
+    remove_unused(Enum.filter([entry], &used?/1))
+  end
+
+  @doc "Removes the executables whose modules are gone, or no longer run them."
+  @spec remove_unused([{String.t(), Path.t(), Path.t()}]) :: :ok
+  def remove_unused(new \\ []) do
+    manifest = Path.join(Mix.Project.manifest_path(), "gonode.etf")
+    :global.trans({manifest, self()}, fn -> update(manifest, new) end, [node()])
+    :ok
+  end
+
+  defp update(manifest, new) do
+    old = read(manifest)
+    {used, unused} = Enum.split_with(Enum.uniq(old ++ new), &used?/1)
+
+    for {name, _file, _dir} <- unused,
+        not List.keymember?(used, name, 0),
+        do: File.rm(Path.join(Mix.Project.compile_path(), name))
+
+    if used != old do
+      File.mkdir_p!(Path.dirname(manifest))
+      File.write!(manifest, :erlang.term_to_binary(used))
+    end
+  end
+
+  defp read(manifest) do
+    :erlang.binary_to_term(File.read!(manifest))
+  rescue
+    _missing_or_damaged -> []
+  end
+
+  defp used?({_name, file, dir}) do
+    case File.read(file) do
+      {:ok, source} -> source =~ inspect(dir)
+      {:error, _} -> false
+    end
+  end
+end
