@@ -53,6 +53,15 @@ defmodule Gonode.ServersTest do
 
   defp resume(peer), do: :os.cmd(~c"kill -CONT #{peer.os_pid}")
 
+  defp start_unanswered_ping(peer) do
+    name = Module.concat([Stock, "Ping", peer.node])
+    resume(peer)
+    eventually(fn -> Process.whereis(name) == nil end)
+    freeze(peer)
+    Servers.start_ping(@client, {:stock, peer.node})
+    Process.whereis(name)
+  end
+
   # Erlang queues a message before it suspends the sender, so this is more than the sockets hold.
   defp fill(peer) do
     freeze(peer)
@@ -129,6 +138,50 @@ defmodule Gonode.ServersTest do
 
     resume(context.first)
     eventually(fn -> call([first, second]) == :first end)
+  end
+
+  test "a caller that waits for a ping tells a response from a disconnect", context do
+    [first, _second] = both(context)
+
+    responds_after? = fn event ->
+      ping = start_unanswered_ping(context.first)
+      task = Task.async(Servers, :responds?, [@client, first, :infinity])
+
+      eventually(fn ->
+        Process.info(task.pid, :monitors) in [nil, {:monitors, [process: ping]}]
+      end)
+
+      event.(context.first)
+      Task.await(task, :infinity)
+    end
+
+    # A busy machine may not respond within the second that the caller waits.
+    eventually(fn -> responds_after?.(&resume/1) end)
+    refute responds_after?.(&Node.disconnect(&1.node))
+  end
+
+  test "a caller waits only for a recent ping, and leaves time for other servers", context do
+    [first, _second] = both(context)
+
+    gives_up_within? = fn time, deadline ->
+      limit = Deadline.new(time)
+      refute Servers.responds?(@client, first, deadline)
+      Deadline.remaining(limit) > 0
+    end
+
+    eventually(fn ->
+      start_unanswered_ping(context.first)
+      gives_up_within?.(200, Deadline.new(200))
+    end)
+
+    eventually(fn -> gives_up_within?.(200, :infinity) end)
+  end
+
+  test "a node that froze before its first call is avoided", context do
+    servers = [serve_on(context.first, :first), serve_on(context.second, :second)]
+    Node.connect(context.first.node)
+    freeze(context.first)
+    assert call(servers) == :second
   end
 
   test "a timeout of a slow function doesn't make calls avoid its node", context do
