@@ -169,6 +169,20 @@ defmodule Gonode.BuildTest do
     assert Build.recompile?(build)
   end
 
+  test "the executable records the commit, unless the user turns that off" do
+    commit = ~w(-c user.name=Test -c user.email=test@example.org commit -q --allow-empty -m first)
+    for args <- [~w(init -q), commit], do: assert({_, 0} = System.cmd("git", args))
+
+    for setup <- [&Workspace.setup/1, &Build.plain_setup/1] do
+      System.put_env("GOFLAGS", " ")
+      build(setup)
+      assert build_info() =~ "vcs.revision"
+      System.put_env("GOFLAGS", "-buildvcs=false")
+      build(setup)
+      refute build_info() =~ "vcs.revision"
+    end
+  end
+
   test "the build needs git only if the user asks for the commit" do
     write(".git/HEAD", "")
     build()

@@ -116,9 +116,7 @@ defmodule Gonode.Build do
     result
   end
 
-  defp go_build!(program, setup) do
-    Go.run!(program.dir, ["build", "-o", output(program)], setup.env)
-  end
+  defp go_build!(program, setup), do: Go.build!(program.dir, output(program), setup.env)
 
   defp fall_back(program, problem) do
     prebuilt = Program.prebuilt_path(program)

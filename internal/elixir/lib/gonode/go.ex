@@ -37,6 +37,29 @@ defmodule Gonode.Go do
   @spec flags(String.t()) :: {String.t(), String.t()}
   def flags(own), do: {"GOFLAGS", "-buildvcs=false " <> own}
 
+  @doc """
+  Builds the program in `dir`. Raises if that fails.
+
+  The executable records its Git commit, unless git fails, as in another user's repository.
+  """
+  @spec build!(Path.t(), Path.t(), env()) :: String.t()
+  def build!(dir, output, env) do
+    args = ["build", "-o", output]
+
+    with_commit =
+      Enum.map(env, fn
+        {"GOFLAGS", "-buildvcs=false" <> own} -> {"GOFLAGS", own}
+        other -> other
+      end)
+
+    try do
+      run!(dir, args, with_commit)
+    rescue
+      error in RuntimeError ->
+        if error.message =~ "VCS", do: run!(dir, args, env), else: reraise(error, __STACKTRACE__)
+    end
+  end
+
   @doc "Returns the environment for a build in `dir` without a workspace of ours."
   @spec env!(Path.t()) :: env()
   def env!(dir), do: Enum.map(settings!(dir, ["GOFLAGS"]), &flags/1)

@@ -40,8 +40,7 @@ defmodule Gonode.Service do
       run `mix compile --force`. Other environments run `go build` every time.
 
     * The program's `go.mod` selects the versions of all modules but gonode, unless the program
-      can't be built with them. The build ignores `vendor` and `go.work`. It records no Git
-      commit in the executable, unless `GOFLAGS` has `-buildvcs`.
+      can't be built with them. The build ignores `vendor` and `go.work`.
 
     * The program's node is named after this one, the application and the program, such as
       `web1_shop_stock@host` for `web1@host`, or `shop_stock@host` for `shop@host`.
