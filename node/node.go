@@ -37,7 +37,6 @@ type Node struct {
 	tls      *tlsdist.TLS
 	listener net.Listener
 	reg      *epmd.Registration
-	reserve  []byte       // see heapReserve
 	memory   dist.Budget  // shared by all connections
 	tickTime atomic.Int64 // Config.TickTime, or the tick time adopted from Erlang nodes; see Node.ask
 	naming   struct {     // the connection to the Config.NamedBy node, and its handshake result
@@ -76,11 +75,6 @@ type Node struct {
 	done     chan struct{}
 }
 
-// heapReserve is the size of a heap ballast: an unused allocation that takes up address space but no physical memory. Go
-// collects garbage whenever the heap has doubled, so without the ballast, a small program would collect after every few
-// large messages.
-const heapReserve = 16 << 20
-
 // Start starts a node. When Start returns, the node is accepting connections, has registered with epmd (see
 // Config.EPMD) and has begun to discover its peers. If Config.Wait is set, Start also waits for the cluster
 // to form. The context applies only to startup; call [Node.Shutdown] to stop the node.
@@ -88,6 +82,8 @@ const heapReserve = 16 << 20
 // Start fails if the configuration is invalid, epmd cannot be reached or no port is available. If the name is
 // already in use, the error wraps epmd.ErrTaken. If ctx is done before the cluster has formed, the error
 // wraps the context's cause.
+//
+// Unless GOGC is set, the first node of a process allocates a ballast for the garbage collector; see docs/performance.md.
 func Start(ctx context.Context, cfg Config) (*Node, error) {
 	cfg, err := cfg.complete()
 	if err != nil {
@@ -99,7 +95,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	if n.tls, err = tlsdist.New(cfg.TLS, cfg.Name, n.log); err != nil {
 		return nil, err
 	}
-	n.reserve = memory.Ballast(memory.Part(8, heapReserve))
+	memory.KeepBallast()
 	n.memory.Limit = n.cfg.maxMemory()
 	n.mesh = newMesh(n)
 	n.ctx, n.cancel = context.WithCancel(context.Background())

@@ -1,8 +1,32 @@
 package memory
 
-// Ballast returns an allocation that counts as part of Go's heap, but takes no physical memory as long as nobody writes
+import (
+	"os"
+	"sync"
+)
+
+// ballastSize is the size of the ballast, unless memory is scarce.
+const ballastSize = 16 << 20
+
+var (
+	ballast     []byte
+	ballastOnce sync.Once
+)
+
+// KeepBallast adds an unused allocation to the heap for the rest of the process's life. Go collects garbage whenever the
+// heap has doubled, so without this ballast, a small program would collect after every few large messages. KeepBallast does
+// nothing if it has been called before, or if the user has set GOGC.
+func KeepBallast() {
+	ballastOnce.Do(func() {
+		if os.Getenv("GOGC") == "" {
+			ballast = newBallast(Part(8, ballastSize))
+		}
+	})
+}
+
+// newBallast returns an allocation that counts as part of Go's heap, but takes no physical memory as long as nobody writes
 // to it. On systems other than Linux, it may take physical memory anyway.
-func Ballast(size int) []byte {
+func newBallast(size int) []byte {
 	b := make([]byte, size)
 	// When the runtime reuses memory for b, it zeroes all of b, which makes the pages resident. Release them again.
 	releasePages(b)

@@ -17,7 +17,7 @@ func TestBallastIsNotResident(t *testing.T) {
 	runtime.KeepAlive(bytes.Repeat([]byte{1}, 2*size))
 	runtime.GC()
 
-	ballast := Ballast(size)
+	ballast := newBallast(size)
 	require.Len(t, ballast, size)
 	b := wholePages(ballast)
 	resident := make([]byte, len(b)/os.Getpagesize())
