@@ -47,5 +47,14 @@ func FullNames(target string) []string {
 
 // Matches reports whether target refers to the node with the given full name.
 func Matches(target, name string) bool {
-	return target == name || strings.HasPrefix(name, target+"@") && slices.Contains(FullNames(target), name)
+	host, ok := strings.CutPrefix(name, target+"@")
+	machine, _ := os.Hostname()
+	return target == name || ok && (slices.Contains(FullNames(target), name) || addsDomain(host, machine))
+}
+
+// addsDomain reports whether host is the name of a machine that has no domain, followed by one. On such a machine, erl -name
+// takes the domain from the resolver's configuration.
+func addsDomain(host, machine string) bool {
+	short, _, _ := strings.Cut(host, ".")
+	return short == machine && net.ParseIP(host) == nil
 }
