@@ -1,5 +1,5 @@
 // Package service implements package daemon and the gonode run command; most programs don't need it and should use
-// package daemon instead. The functions in this package may change in any release.
+// package daemon instead.
 package service
 
 import (
