@@ -207,3 +207,17 @@ func TestDrainAcceptsCallsBrieflyAfterItsHooks(t *testing.T) {
 		a.elixir.Call("front", `:forward`).Exits(`:noproc`)
 	})
 }
+
+func TestDrainDoesNotWaitForAbandonedCall(t *testing.T) {
+	for _, service := range []string{"one worker", "dedicated worker"} {
+		synctest.Test(t, func(t *testing.T) {
+			a := startAudited(t, service, time.Minute)
+			a.elixir.Async("audit", `:record`)
+			synctest.Wait()
+			a.elixir.Call("audit", `:record`, recordTime/2).Exits(`:timeout`) // it is still queued
+			require.Less(t, a.stop(t), reportTime+time.Second/2, service)
+			require.EqualValues(t, 1, a.recorded.Load(), service)
+			require.Empty(t, a.log.String(), service)
+		})
+	}
+}
