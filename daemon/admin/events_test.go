@@ -172,12 +172,14 @@ func TestProblemEventsAreSentOnce(t *testing.T) {
 	a := start(t, "a", port, discovers(source))
 	server, url := serve(t, a, Config{PingInterval: -1})
 	server.report() // a strategy that has no result yet doesn't count as a problem
+	b := start(t, "b", port, otherCookie)
 	source.publish("b")
 	require.Eventually(t, func() bool {
 		server.report()
 		return server.counts[health.KindMissing] == 1
 	}, patience, time.Millisecond)
 	server.report()
+	require.NoError(t, shutdown(b))
 	start(t, "b", port)
 	require.NoError(t, a.Discovery().WaitMembers(within(t), 1))
 	server.report()
@@ -185,9 +187,9 @@ func TestProblemEventsAreSentOnce(t *testing.T) {
 	a.Events().Publish(events.Decision{Kind: "last"})
 
 	s := openStream(t, url+"/events?event=decision&since=0", "")
-	var received []string
+	var received, ids []string
 	for {
-		var d struct{ Kind, Node, Reason string }
+		var d struct{ Kind, Node, Reason, ID, Problem, Level, Cause, Remedy string }
 		m := s.next()
 		require.NoError(t, json.Unmarshal([]byte(m.data), &d))
 		if d.Kind == "last" {
@@ -195,10 +197,14 @@ func TestProblemEventsAreSentOnce(t *testing.T) {
 		}
 		if d.Kind == "problem" || d.Kind == "solved" {
 			require.Equal(t, "b@127.0.0.1 is missing", d.Reason)
-			received = append(received, d.Kind+" "+d.Node)
+			require.Equal(t, "bad missing", d.Level+" "+d.Problem)
+			require.NotEmpty(t, d.Cause)
+			require.Contains(t, d.Remedy, "\ngonode doctor b@127.0.0.1")
+			received, ids = append(received, d.Kind+" "+d.Node), append(ids, d.ID)
 		}
 	}
 	require.Equal(t, []string{"problem b@127.0.0.1", "solved b@127.0.0.1"}, received)
+	require.Equal(t, []string{"24f6aea25c05bca0", "24f6aea25c05bca0"}, ids, "all versions must use the same ID")
 }
 
 // TestEventStreamEndsOnShutdown checks that a stream finishes with an end event when the node or the server shuts down.

@@ -21,19 +21,17 @@ func (s *Server) cluster(found health.Cluster, members Members) health.Cluster {
 	for _, n := range found.Nodes {
 		surveyed[n.Name] = true
 	}
+	unreachable, failing := s.node.Discovery().(*engine.Engine).Outages()
 	for _, m := range members.Members {
-		isRetried := m.Status == string(engine.StateDialing) && m.Attempts > 0
 		// Skip former members that only the mesh source lists, because the survey already reports them if they are missing.
 		hasLeft := m.Connects > 0 && slices.Equal(m.Sources, []string{"mesh"})
-		if (m.Status == string(engine.StateWaiting) || isRetried) && !surveyed[m.Node] && !hasLeft {
+		if unreachable[m.Node] && !surveyed[m.Node] && !hasLeft {
 			found.Nodes = append(found.Nodes, health.Node{Name: m.Node, Missing: cmp.Or(m.LastError, "it has not been reached yet")})
 		}
 	}
-	sources := s.node.Discovery().Sources()
 	found.Sources = map[string]string{}
-	for _, source := range sources {
-		hasAnswered := source.Answers+source.Failures > 0
-		if source.Error != "" && hasAnswered && source.Name != "mesh" {
+	for _, source := range s.node.Discovery().Sources() {
+		if failing[source.Name] && source.Error != "" && source.Name != "mesh" {
 			found.Sources[source.Name] = source.Error
 		}
 	}

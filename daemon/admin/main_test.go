@@ -122,3 +122,6 @@ func (f fakeStrategy) publish(names ...string) {
 func discovers(source fakeStrategy) func(*node.Config) {
 	return func(c *node.Config) { c.Topologies = []strategy.Source{{Name: "test", Strategy: source}} }
 }
+
+// otherCookie makes a node unreachable. Unlike a node that isn't running yet, it is reported as missing without delay.
+func otherCookie(c *node.Config) { c.Cookie = "another" }

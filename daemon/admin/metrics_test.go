@@ -75,7 +75,8 @@ func startWithAllMetrics(t *testing.T) (n *node.Node, url string) {
 	ended := make(chan error, 1)
 	go func() { ended <- runner.Run(ctx) }() // exits when the test finishes
 	t.Cleanup(func() { cancel(); <-ended })
-	source.publish("b", "nobody")
+	start(t, "stranger", port, secure, otherCookie)
+	source.publish("b", "stranger")
 	require.NoError(t, a.Discovery().WaitMembers(within(t), 1))
 	require.True(t, a.Disconnect(b.Name()))
 	require.Eventually(t, func() bool { return a.Past(b.Name()).Connects == 2 && len(a.Nodes()) == 1 }, patience, time.Millisecond)
@@ -88,7 +89,7 @@ func startWithAllMetrics(t *testing.T) (n *node.Node, url string) {
 	// Start the pinger only now. If the disconnect above had interrupted a ping, node b would dial node a to reply.
 	_, url = serve(t, a, Config{Version: "v1", Hooks: runner.Stats, PingInterval: 20 * time.Millisecond})
 	require.Eventually(t, func() bool {
-		return runner.Stats()[0].OK >= 3 && scrape(t, url)["gonode_node_problems"] != nil && // the node "nobody" is missing
+		return runner.Stats()[0].OK >= 3 && scrape(t, url)["gonode_node_problems"] != nil && // the node "stranger" is missing
 			scrape(t, url)["gonode_node_memory_bytes"] != nil &&
 			strings.Contains(fmt.Sprint(scrape(t, url)["gonode_connection_round_trip_seconds"]), "b@")
 	}, patience, 5*time.Millisecond)
@@ -141,8 +142,12 @@ func TestMetricCountsProblemUntilItIsSolved(t *testing.T) {
 		return value(t, scrape(t, url), "gonode_problems", "kind="+health.KindMissing)
 	}
 	require.Zero(t, missing())
+	b := start(t, "b", port, otherCookie)
+	source.publish("b", "late")
+	require.NoError(t, a.Discovery().WaitMembers(within(t), 0))
+	require.Eventually(t, func() bool { return missing() == 1 }, patience, time.Millisecond, "late may still be starting")
 	source.publish("b")
-	require.Eventually(t, func() bool { return missing() == 1 }, patience, time.Millisecond)
+	require.NoError(t, shutdown(b))
 	start(t, "b", port)
 	require.NoError(t, a.Discovery().WaitMembers(within(t), 1))
 	require.Zero(t, missing())

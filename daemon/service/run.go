@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"time"
 
+	"ergo.services/ergo/gen"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -26,6 +27,7 @@ import (
 	"gonode/daemon/internal/parent"
 	"gonode/daemon/internal/sdnotify"
 	"gonode/internal/cli"
+	"gonode/internal/format/contract"
 	"gonode/internal/util/memory"
 	"gonode/internal/util/safe"
 	"gonode/node"
@@ -190,6 +192,15 @@ func (r *runner) serve(ctx context.Context, fs *pflag.FlagSet, cfg node.Config, 
 	}
 	s := newShutdown(ctx, n, cfg.DrainTime, active.config.StopTime)
 	defer func() { err = errors.Join(err, s.run()) }()
+	program, err := n.Mailbox(contract.ProgramProcess)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if err != nil && ctx.Err() == nil { // otherwise the health checks of other nodes would take the shutdown for a deployment
+			program.CloseWith(&node.ExitReason{Term: gen.Atom(contract.ProgramFailed)})
+		}
+	}()
 
 	if r.program.Parent != nil {
 		if err := r.program.Parent.Join(ctx, n); err != nil {

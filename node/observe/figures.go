@@ -25,6 +25,7 @@ func (t *tools) figures() contract.Figures {
 	limit, _ := t.systemInfo(gen.Atom("schedulers_online"))
 	schedulers, _ := limit.(int)
 	return contract.Figures{
+		Program:    t.mainPackage,
 		Clock:      time.Now().UnixMicro(),
 		Uptime:     t.uptime(),
 		CPU:        10 * used,

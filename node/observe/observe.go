@@ -15,6 +15,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"sync"
 	"time"
 
@@ -52,6 +53,8 @@ type tools struct {
 	table *process.Table // the node's process table
 	began time.Time
 
+	mainPackage string // its import path; empty if unknown
+
 	metricsGate safe.Gate
 
 	mu         sync.Mutex
@@ -60,7 +63,11 @@ type tools struct {
 
 func newTools(n *node.Node, o Options) *tools {
 	runtime := n.Runtime().(interface{ Table() *process.Table })
-	return &tools{Options: o, node: n, table: runtime.Table(), began: time.Now(), chartNodes: make(map[gen.Atom]struct{})}
+	t := &tools{Options: o, node: n, table: runtime.Table(), began: time.Now(), chartNodes: make(map[gen.Atom]struct{})}
+	if build, ok := debug.ReadBuildInfo(); ok {
+		t.mainPackage = build.Path
+	}
+	return t
 }
 
 // Serve exports the functions that the tools need, for as long as the node runs. Call it only once per node.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -64,6 +65,10 @@ func (s *script) run(words []string) (string, error) {
 		return s.failures(), nil
 	case "log":
 		return s.logged(), nil
+	case "outages":
+		nodes, sources := s.core.outages()
+		maps.Copy(nodes, sources)
+		return fmt.Sprint(slices.Sorted(maps.Keys(nodes))), nil
 	case "alias":
 		return strconv.FormatBool(s.core.mayBeAlias(args[0])), nil
 	case "known":

@@ -41,6 +41,7 @@ type outage struct {
 	since     time.Time // zero while failures are ignored, for example because no source lists the node
 	announced bool      // the outage has been logged, at any level
 	warned    bool
+	overdue   bool  // no deployment explains the outage; unlike warned, this is reset while failures are ignored
 	mistake   error // the last configuration mistake that was logged
 }
 
@@ -50,7 +51,9 @@ func (u *outage) needsWarning(mistake error, grace time.Duration, now time.Time,
 	if u.since.IsZero() {
 		u.since = now
 	}
-	switch due := u.since.Add(grace); {
+	due := u.since.Add(grace)
+	u.overdue = u.overdue || mistake != nil || !due.After(now)
+	switch {
 	case mistake != nil && mistake != u.mistake:
 		u.mistake = mistake
 	case u.warned:
@@ -61,6 +64,25 @@ func (u *outage) needsWarning(mistake error, grace time.Duration, now time.Time,
 	}
 	u.warned, u.announced = true, true
 	return true
+}
+
+// ignore stops the grace period, because the failures don't matter for now.
+func (u *outage) ignore() { u.since, u.overdue = time.Time{}, false }
+
+// outages returns the names of the nodes and the sources whose outages are overdue.
+func (c *core) outages() (nodes, sources map[string]bool) {
+	nodes, sources = map[string]bool{}, map[string]bool{}
+	for name, t := range c.targets {
+		if t.outage.overdue {
+			nodes[name] = true
+		}
+	}
+	for name, s := range c.sources {
+		if s.outage.overdue {
+			sources[name] = true
+		}
+	}
+	return nodes, sources
 }
 
 // checkFailures adds the log entries that are due, and schedules the next check in o.
@@ -93,7 +115,7 @@ func (c *core) timedOut(name string, now time.Time) {
 	c.wentDown(name, now)
 	switch {
 	case !t.hidden || t.named || t.via == ViaApplication:
-		t.outage.warned = true
+		t.outage.warned, t.outage.overdue = true, true
 		c.log(logEntry{level: slog.LevelWarn, message: "node stopped responding", about: events.Decision{Node: name}, attrs: []slog.Attr{
 			slog.String("reason", string(dist.ReasonTickTimeout)),
 			slog.String("hint", "check whether the node hangs, the network is down, or the node has a longer net_ticktime"),
@@ -106,7 +128,11 @@ func (c *core) timedOut(name string, now time.Time) {
 func (c *core) checkNode(t *target, meshGrace time.Duration, now time.Time, o *actions) {
 	// Find the first source that still lists the node. The mesh comes last, so any other source takes precedence.
 	i := slices.IndexFunc(t.wants, func(w Want) bool { return !w.Missing })
-	if t.lastErr == nil || i < 0 || c.isAbsent(t) || t.name == stoppedNode {
+	if i < 0 || c.isAbsent(t) || t.name == stoppedNode {
+		t.outage.ignore()
+		return
+	}
+	if t.lastErr == nil {
 		t.outage.since = time.Time{}
 		return
 	}
@@ -169,11 +195,11 @@ func (c *core) checkSource(s *source, now time.Time, o *actions) {
 	case s.suspect != nil, s.err == errEmptied, s.err == nil && s.Nodes == 0, every(s.err, isNoSuchName):
 		// The source lists fewer nodes than before, or none. This needs no warning if the missing nodes have really left.
 		if s.hasWorked && !c.hasUnlistedMember() {
-			s.outage.since = time.Time{}
+			s.outage.ignore()
 			return
 		}
 	case every(s.err, c.isHostOfFailingNode): // checkNode already warns about the nodes on these hosts
-		s.outage.since = time.Time{}
+		s.outage.ignore()
 		return
 	case every(s.err, func(err error) bool { return c.isHostOfFailingNode(err) || c.isSilentHostOfConnectedNode(err) }):
 		grace += tickTime // if the whole host is gone, its nodes are about to time out

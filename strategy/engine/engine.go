@@ -283,6 +283,23 @@ func (e *Engine) Sources() []SourceStatus {
 	return e.sourceStatus()
 }
 
+// Outages returns the names of the listed nodes that are unreachable, and of the sources that are failing. It leaves out
+// those that a deployment may explain, by the same rules as the warnings in the log.
+func (e *Engine) Outages() (nodes, sources map[string]bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.core.outages()
+}
+
+// WasNamed reports whether a source has listed the node, other than by asking epmd or other members, which also list
+// remote shells.
+func (e *Engine) WasNamed(name string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	t := e.core.targets[name]
+	return t != nil && t.named
+}
+
 // Explain reports why the named node is or is not connected.
 func (e *Engine) Explain(name string) Explanation {
 	e.mu.Lock()

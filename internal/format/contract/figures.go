@@ -7,6 +7,13 @@ const (
 	TopFunc     = "top"     // returns Top; takes a sort order, a process count and a duration in milliseconds
 )
 
+// ProgramProcess is the registered name of a process that lives as long as a program that uses package daemon. Its exit
+// reason is ProgramFailed if the program shuts down because of an error.
+const (
+	ProgramProcess = "gonode_program"
+	ProgramFailed  = "failed"
+)
+
 // Figures holds a Go node's statistics: those that Erlang nodes also report, and the call statistics of its services.
 type Figures struct {
 	Clock      int64 // the node's current time, in microseconds
@@ -17,6 +24,7 @@ type Figures struct {
 	Memory     int64 // in bytes
 	Processes  int64
 	Services   []Calls // services with waiting calls, longest queue first
+	Program    string  // the import path of the main package
 }
 
 // Calls holds the call statistics of a service.

@@ -42,7 +42,8 @@ func notRunning(v *view) (found []Problem) {
 		usual := slices.DeleteFunc(applications(nodes), func(name string) bool { return 2*running[name] <= len(nodes)-1 })
 		for _, n := range nodes {
 			absent := slices.DeleteFunc(slices.Clone(usual), func(name string) bool { return !slices.Contains(n.Scan.Stopped, name) })
-			if len(absent) > 0 && len(n.Scan.Starting) == 0 && n.Ending == "" {
+			isBooting := len(n.Scan.Starting) > 0 || n.scannedBefore(n.started().Add(settleTime))
+			if len(absent) > 0 && !isBooting && n.Ending == "" {
 				found = append(found, v.notRunningProblem(n, mainApplication(absent)))
 			}
 		}

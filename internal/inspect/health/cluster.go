@@ -50,11 +50,15 @@ type Node struct {
 	Opaque  bool   `json:"opaque,omitempty"`  // a Foreign node that supports no queries at all, such as a Python node
 	Missing string `json:"missing,omitempty"` // why it isn't connected; empty if it is
 
+	Program string `json:"-"` // the main package of a Go node; empty if unknown
+	Named   bool   `json:"-"` // discovery has listed the node by name, so it isn't a shell
+
 	Temporary bool   `json:"guest,omitempty"`  // the node is a shell or a script
 	Ending    Ending `json:"ending,omitempty"` // empty unless it is shutting down
 
-	Since time.Time `json:"since,omitzero"` // when it connected; zero if unknown
-	Sees  []string  `json:"sees,omitempty"` // the visible nodes that it is connected to
+	Since  time.Time `json:"since,omitzero"` // when it connected; zero if unknown
+	Sees   []string  `json:"sees,omitempty"` // the visible nodes that it is connected to
+	SeenAt time.Time `json:"-"`              // when Sees was requested, by our clock
 
 	Outcomes map[Query]Outcome `json:"outcomes,omitempty"` // has an entry for each query that has run
 
@@ -166,6 +170,15 @@ func (n *Node) Age() time.Duration {
 	last, _ := n.Latest()
 	return last.At.Sub(last.Started)
 }
+
+// started returns when the node started, or the zero time if that is unknown.
+func (n *Node) started() time.Time {
+	last, _ := n.Latest()
+	return last.Started
+}
+
+// scannedBefore reports whether the node's latest scan is known to be older than t.
+func (n *Node) scannedBefore(t time.Time) bool { return !n.Scan.At.IsZero() && n.Scan.At.Before(t) }
 
 // HasRestarted reports whether p shows that the node has restarted since its latest recorded pulse.
 func (n *Node) HasRestarted(p Pulse) bool {

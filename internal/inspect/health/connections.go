@@ -18,6 +18,9 @@ var connectionsRule = rule{
 func gaps(v *view) []Problem {
 	var found []Problem
 	for _, pair := range v.Apart {
+		if v.isLeaving(pair.Node) || v.isLeaving(pair.Peer) {
+			continue
+		}
 		names := v.shorts([]string{pair.Node, pair.Peer})
 		found = append(found, Problem{
 			Kind:  KindGap,
@@ -57,6 +60,14 @@ func gaps(v *view) []Problem {
 		})
 	}
 	return found
+}
+
+// isLeaving reports whether a node is shutting down, or has just left.
+func (v *view) isLeaving(name string) bool {
+	if n := v.byName[name]; n != nil {
+		return n.Ending != ""
+	}
+	return slices.ContainsFunc(v.Gone, func(g Gone) bool { return g.Node == name })
 }
 
 // links finds connections whose send buffers were full in two consecutive samples.

@@ -135,6 +135,7 @@ func sidesOf(database []*Node) [][]*Node {
 	differ := func(a, b *Node) bool {
 		x, y := a.Scan.Database, b.Scan.Database
 		alone := a.knows(b) && b.knows(a) && !slices.Contains(x.Running, b.Name) && !slices.Contains(y.Running, a.Name)
+		alone = alone && !a.scannedBefore(b.started()) && !b.scannedBefore(a.started()) // an older scan says nothing about a restarted node
 		return a != b && (alone || slices.Contains(x.Apart, b.Name) || slices.Contains(y.Apart, a.Name))
 	}
 	lost := map[*Node]string{} // for each node, the peers it has diverged from; nodes on one side have the same value

@@ -19,32 +19,37 @@ type Gap struct {
 // settleTime is how long a new node may take to connect to all members.
 const settleTime = 10 * time.Second
 
-// GapsOf is like GapsAmong, but ignores nodes that have just started or connected, and nodes with -connect_all false.
-func GapsOf(nodes []Node, now time.Time) []Gap {
-	return GapsAmong(slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool {
-		last, _ := n.Latest()
-		return now.Sub(last.Started) < settleTime || now.Sub(n.Since) < settleTime || n.Scan != nil && n.Scan.Settings.NoConnectAll
-	}))
+// GapsOf is like GapsAmong, but only trusts a list of peers if it was made after both nodes had time to connect. It ignores
+// nodes that are shutting down, and nodes with -connect_all false.
+func GapsOf(nodes []Node) []Gap {
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return n.Ending != "" || n.Scan != nil && n.Scan.Settings.NoConnectAll })
+	isSettled := func(n *Node, at time.Time) bool {
+		return at.Sub(n.started()) >= settleTime && at.Sub(n.Since) >= settleTime
+	}
+	return gapsAmong(nodes, func(n, other *Node) bool { return isSettled(n, n.SeenAt) && isSettled(other, n.SeenAt) })
 }
 
 // GapsAmong returns the gaps between the visible nodes that have reported their connections.
-func GapsAmong(nodes []Node) []Gap {
-	settled := map[string][]string{} // the connections of each node
-	for _, n := range nodes {
+func GapsAmong(nodes []Node) []Gap { return gapsAmong(nodes, func(_, _ *Node) bool { return true }) }
+
+// gapsAmong implements GapsAmong. shouldSee reports whether n's list of peers should contain other.
+func gapsAmong(nodes []Node, shouldSee func(n, other *Node) bool) []Gap {
+	members := map[string]*Node{}
+	for i, n := range nodes {
 		if n.Scan != nil && n.Missing == "" && !n.Hidden {
-			settled[n.Name] = n.Sees
+			members[n.Name] = &nodes[i]
 		}
 	}
-	unseen := make(map[string][]string, len(settled))
-	for name, sees := range settled {
-		seen := make(map[string]bool, len(sees))
-		for _, other := range sees {
+	unseen := make(map[string][]string, len(members))
+	for name, n := range members {
+		seen := make(map[string]bool, len(n.Sees))
+		for _, other := range n.Sees {
 			seen[other] = true
 		}
 		unseen[name] = []string{}
-		for other := range settled {
-			if other != name && !seen[other] {
-				unseen[name] = append(unseen[name], other)
+		for _, other := range members {
+			if other != n && !seen[other.Name] && shouldSee(n, other) {
+				unseen[name] = append(unseen[name], other.Name)
 			}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -45,4 +46,25 @@ func TestNumberOfGapsInMeshIsLimited(t *testing.T) {
 		unseen[name] = slices.Delete(slices.Clone(names), i, i+1)
 	}
 	require.Len(t, Gaps(unseen), MaxGaps)
+}
+
+func TestOnlyListsFromAfterBothJoinsShowGap(t *testing.T) {
+	const second = time.Second
+	for _, c := range []struct {
+		started, since time.Duration // of the new node
+		old, new       time.Duration // when each node listed its peers
+		want           int
+	}{
+		{0, 0, 10 * second, 10 * second, 1},
+		{0, 0, second, second, 0},
+		{0, 0, second, 30 * second, 0},
+		{0, 0, 30 * second, second, 0},
+		{-time.Hour, 0, second, 30 * second, 0},
+		{0, -time.Hour, second, 30 * second, 0},
+	} {
+		require.Len(t, GapsOf([]Node{
+			healthyNode("old@h", func(n *Node) { n.SeenAt = now.Add(c.old) }),
+			healthyNode("new@h", aged(-c.started), func(n *Node) { n.Since, n.SeenAt = now.Add(c.since), now.Add(c.new) }),
+		}), c.want, "%+v", c)
+	}
 }

@@ -75,7 +75,6 @@ func TestFindsAllProblemsInRecordedUnhealthyCluster(t *testing.T) {
 		"The disk at /data on db1 is almost full",
 		"The host of db2 is low on memory",
 		"busy1 is overloaded: 9 processes are waiting for 1 scheduler",
-		"db1 runs mail 1.1.0, but db2 runs 1.2.0",
 	}, texts(found))
 	for _, p := range found {
 		require.NotEmpty(t, p.Why, p.Text)
@@ -105,14 +104,14 @@ func TestRecordedHealthyNodesHaveNoProblems(t *testing.T) {
 
 func TestSummaryClaimsFullMeshOnlyIfAllNodesAreConnected(t *testing.T) {
 	apart := Cluster{Nodes: []Node{healthyNode("a@h"), healthyNode("b@h")}}
-	apart.Gaps = GapsOf(apart.Nodes, now)
+	apart.Gaps = GapsAmong(apart.Nodes)
 	require.Regexp(t, "^Both nodes are responding. Checked: limits, ", checked(apart))
 
 	together := Cluster{Nodes: []Node{
 		healthyNode("a@h", func(n *Node) { n.Sees = []string{"b@h"} }),
 		healthyNode("b@h", func(n *Node) { n.Sees = []string{"a@h"} }),
 	}}
-	together.Gaps = GapsOf(together.Nodes, now)
+	together.Gaps = GapsAmong(together.Nodes)
 	require.Regexp(t, "^Both nodes are responding and connected to each other. Checked: limits, ", checked(together))
 }
 
@@ -396,5 +395,55 @@ func BenchmarkFind(b *testing.B) {
 				Merge(c, Find(c))
 			}
 		})
+	}
+}
+
+// aged returns an option that sets the uptime of a node.
+func aged(d time.Duration) func(*Node) {
+	return eachPulse(func(_ int, p *Pulse) { p.Started = now.Add(-d) })
+}
+
+func scannedAgo(d time.Duration) func(*Node) { return func(n *Node) { n.Scan.At = now.Add(-d) } }
+
+func TestDeploymentsAreNotProblems(t *testing.T) {
+	loaded := func(n *Node) { n.Scan.Stopped = []string{"shop"} }
+	sees := func(n *Node) { n.Sees = []string{"b@h", "c@h"} }
+	const all = "a@h b@h c@h"
+	for name, c := range map[string]struct {
+		Cluster
+		want string // the kinds of the problems
+	}{
+		"a rolling update": {Cluster{Nodes: []Node{
+			healthyNode("web1@h", runs("shop", "1")), healthyNode("web2@h", runs("shop", "2"), aged(9*time.Minute)),
+		}}, ""},
+		"an update that has stopped halfway": {Cluster{Nodes: []Node{
+			healthyNode("web1@h", runs("shop", "1")), healthyNode("web2@h", runs("shop", "2"), aged(10*time.Minute)),
+			healthyNode("web3@h", runs("shop", "2"), aged(time.Second)),
+		}}, "versions"},
+		"a scan while a node boots": {Cluster{Nodes: []Node{
+			healthyNode("web1@h", runs("shop", "1")), healthyNode("web2@h", loaded, aged(15*time.Second), scannedAgo(10*time.Second)),
+		}}, ""},
+		"a scan after it should have booted": {Cluster{Nodes: []Node{
+			healthyNode("web1@h", runs("shop", "1")), healthyNode("web2@h", loaded, aged(15*time.Second), scannedAgo(0)),
+		}}, "stopped"},
+		"a scan of Mnesia while another node was down": {Cluster{Nodes: []Node{
+			healthyNode("a@h", shares("a@h", "a@h b@h"), scannedAgo(time.Minute)),
+			healthyNode("b@h", shares("b@h", "a@h b@h"), aged(time.Second), scannedAgo(0)),
+		}}, ""},
+		"a scan of Mnesia after that node is back": {Cluster{Nodes: []Node{
+			healthyNode("a@h", shares("a@h", "a@h b@h"), scannedAgo(0)),
+			healthyNode("b@h", shares("b@h", "a@h b@h"), aged(time.Second), scannedAgo(0)),
+		}}, "split"},
+		"we have only reached one member so far": {Cluster{Nodes: []Node{healthyNode("a@h", runs("rabbit", "4"), shares(all, all), sees)}}, ""},
+		"that member doesn't see the others":     {Cluster{Nodes: []Node{healthyNode("a@h", runs("rabbit", "4"), shares(all, all))}}, "missing missing majority"},
+		"a node can't connect to one that stops": {Cluster{
+			Nodes: []Node{healthyNode("a@h"), healthyNode("b@h", func(n *Node) { n.Ending = Stopped })}, Apart: []Pair{{Node: "a@h", Peer: "b@h"}},
+		}, ""},
+	} {
+		var kinds []string
+		for _, p := range Find(c.Cluster) {
+			kinds = append(kinds, p.Kind)
+		}
+		require.Equal(t, c.want, strings.Join(kinds, " "), name)
 	}
 }

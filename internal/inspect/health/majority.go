@@ -23,7 +23,7 @@ type RaftGroup struct {
 // majority finds RabbitMQ and Ra clusters in which at most half of the nodes are running.
 func majority(v *view) (found []Problem) {
 	seen := map[string]bool{}
-	check := func(name, application string, members []string, why string) {
+	check := func(from *Node, name, application string, members []string, why string) {
 		members = slices.Sorted(slices.Values(members))
 		key := strings.Join(members, " ")
 		if seen[key] {
@@ -33,7 +33,9 @@ func majority(v *view) (found []Problem) {
 		var running, lost []string
 		for _, member := range members {
 			n := v.byName[member]
-			if n == nil || n.Missing != "" || n.outcome([]Query{QueryApplications}).State == Done && !n.runs(application) {
+			if n == nil && slices.Contains(from.Sees, member) { // we haven't connected to it yet
+				running = append(running, member)
+			} else if n == nil || n.Missing != "" || n.outcome([]Query{QueryApplications}).State == Done && !n.runs(application) {
 				lost = append(lost, member)
 			} else {
 				running = append(running, member)
@@ -59,12 +61,12 @@ func majority(v *view) (found []Problem) {
 		switch d := n.Scan.Database; {
 		case d == nil || !n.runs("rabbit"):
 		case d.Raft:
-			check("RabbitMQ", "rabbit", d.Known, "No client can declare a queue, and quorum queues and streams are unavailable,")
+			check(n, "RabbitMQ", "rabbit", d.Known, "No client can declare a queue, and quorum queues and streams are unavailable,")
 		case len(d.Known) >= 3:
-			check("RabbitMQ", "rabbit", d.Known, "Quorum queues and streams are unavailable")
+			check(n, "RabbitMQ", "rabbit", d.Known, "Quorum queues and streams are unavailable")
 		}
 		for _, g := range n.Scan.Raft {
-			check(g.Name, "ra", g.Members, "This Ra or Khepri cluster can't accept writes")
+			check(n, g.Name, "ra", g.Members, "This Ra or Khepri cluster can't accept writes")
 		}
 	}
 	return found

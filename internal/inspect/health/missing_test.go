@@ -11,9 +11,20 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+var traits = map[string]func(*Node){
+	"@named":  func(n *Node) { n.Named = true },
+	"@loaded": func(n *Node) { n.Scan.Stopped = []string{"crypto", "shop"} },
+	"@early":  func(n *Node) { n.Scan = nil },
+	"@young":  func(n *Node) { n.Pulses[0].Started = now.Add(-time.Second) },
+	"@api":    func(n *Node) { n.Foreign, n.Program = true, "shop/api" },
+	"@jobs":   func(n *Node) { n.Foreign, n.Program = true, "shop/jobs" },
+	"@old":    func(n *Node) { n.Foreign = true },
+}
+
 // replay applies steps to a new Membership, and returns that Membership and the time of the last step. A step has the form
 // "MINUTE STOPPING: MEMBERS". The nodes in STOPPING are shutting down; a ! after a name means that an application has failed.
-// The first letter of a name is the node's application, or x if it runs none.
+// The first letter of a name is the node's application, or x if it runs none. The words in traits change a node if its name
+// contains them.
 func replay(t *testing.T, steps []string) (r *Membership, at time.Time) {
 	r, running := &Membership{}, map[string]*Node{}
 	for i, step := range steps {
@@ -31,6 +42,11 @@ func replay(t *testing.T, steps []string) (r *Membership, at time.Time) {
 				running[name].Pulses = []Pulse{{Started: at.Add(-time.Second)}}
 				if i == 0 {
 					running[name].Pulses[0].Started = at.Add(-time.Hour)
+				}
+				for word, change := range traits {
+					if strings.Contains(name, word) {
+						change(running[name])
+					}
 				}
 			}
 			running[name].Pulses[0].At = at
@@ -75,6 +91,15 @@ func TestLostNodesAreMissingUntilReplaced(t *testing.T) {
 		{"an old node is scaled down", []string{"0 : a1", "60 : a1 a2", "120 a1: a1 a2", "121 : a2", "600 : a2"}, ""},
 		{"a new node is killed", []string{"0 : a1", "60 : a1 a2", "61 : a1"}, "a2"},
 		{"a release gives up during a deployment", []string{"0 : a1", "1 a1!: a1 a2", "2 : a2"}, "a1"},
+		{"a new node that discovery has named is killed", []string{"0 : a1", "1 : a1 x1@named", "2 : a1"}, "x1@named"},
+		{"monitoring begins during a rolling update", []string{"0 a1: a1 a2@young", "1 : a2@young", "7 : a2@young", "60 : a2@young"}, ""},
+		{"the young node succeeds only one", []string{"0 a1 a2: a1 a2 a3@young", "1 : a3@young", "7 : a3@young", "60 : a3@young"}, "a2"},
+		{"a young node hides no crash", []string{"0 : a1 a2@young", "1 : a2@young", "7 : a2@young"}, "a1"},
+		{"a Go node is killed and replaced", []string{"0 : go1@api", "1 : ", "2 : go2@api"}, ""},
+		{"its version didn't tell its program", []string{"0 : go1@old", "1 : ", "2 : go2@api"}, ""},
+		{"another Go program doesn't replace it", []string{"0 : go1@api", "1 : ", "2 : go2@jobs", "60 : go2@jobs"}, "go1@api"},
+		{"nor does another role", []string{"0 : go1@api", "1 : ", "2 : new1@api", "60 : new1@api"}, "go1@api"},
+		{"blue and green in Go", []string{"0 : blue@api", "1 blue@api: blue@api green@api", "2 : green@api", "60 : green@api"}, ""},
 		{"a release gives up and is replaced", []string{"0 a1!: a1 a2", "2 : a2", "3 : a2 a3"}, ""},
 	} {
 		r, at := replay(t, tt.steps)
@@ -110,6 +135,13 @@ func TestSeverityOfMissingNodeDependsOnHowItLeft(t *testing.T) {
 	c.Gone[0].Ending = ""
 	require.Equal(t, Bad, Find(c)[0].Level)
 	require.Equal(t, []string{"web2@h is missing"}, texts(Find(c)))
+}
+
+func TestNodeThatCrashesWhileItBootsIsNoShell(t *testing.T) {
+	for name, want := range map[string]int{"x1@named": 1, "x1@loaded": 1, "a2@early": 1, "x1@early": 0, "x1": 0} {
+		r, at := replay(t, strings.Split(strings.ReplaceAll("0 : a1, 1 : a1 N, 1 : a1, 2 : a1, 2 : a1 N, 2 : a1, 3 : a1 N, 3 : a1", "N", name), ", "))
+		require.Len(t, crashes(newView(Cluster{Crashes: r.Crashes(at)})), want, name)
+	}
 }
 
 func TestRestartLoopIsFoundEvenIfNameChanges(t *testing.T) {

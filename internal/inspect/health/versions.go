@@ -15,7 +15,8 @@ var versionsRule = rule{
 	find:  versions,
 }
 
-// versions finds nodes whose application or OTP version differs from that of most nodes with the same role.
+// versions finds nodes whose application or OTP version differs from that of most nodes with the same role. A version only
+// counts once a node has run it for longer than a deployment takes.
 func versions(v *view) []Problem {
 	roles := v.byRole()
 	var found []Problem
@@ -32,12 +33,14 @@ func versions(v *view) []Problem {
 // started last, because the others are probably its dependencies.
 func (v *view) differ(nodes []*Node) (Problem, bool) {
 	for _, application := range append(applications(nodes), "Erlang/OTP") {
-		by := map[string][]string{}
+		by, hasLasted := map[string][]string{}, map[string]bool{}
 		for _, n := range nodes {
 			if version := version(n, application); version != "" {
 				by[version] = append(by[version], n.Name)
+				hasLasted[version] = hasLasted[version] || n.Age() >= deployTime
 			}
 		}
+		maps.DeleteFunc(by, func(version string, _ []string) bool { return !hasLasted[version] })
 		if len(by) < 2 {
 			continue
 		}
@@ -57,7 +60,7 @@ func (v *view) differ(nodes []*Node) (Problem, bool) {
 			Nodes: by[rare],
 			Text:  fmt.Sprintf("%s %s %s %s, but %s %s", list(names), verb, application, rare, others, usual),
 			Note:  rare,
-			Why:   "A deployment is under way, or has stopped halfway.",
+			Why:   "A deployment is taking a long time, or has stopped halfway.",
 			Fix:   "Finish the deployment.",
 		}, true
 	}

@@ -29,6 +29,9 @@
 //   - Go nodes are only checked for services that hang or are too slow, and for load, settings and clocks.
 //   - A busy node on OTP 29 may disconnect before it has reported why it is exiting. With a Config.Seed, a clean shutdown
 //     then looks like a crash. Without one, a failed application looks like a clean shutdown.
+//   - A clean shutdown of a Go node looks like a crash if it neither uses package daemon nor has the process cluster_events.
+//   - A node that crashes before it has loaded an application looks like a remote shell, unless discovery lists it by name,
+//     or its name has the same role as that of a member.
 //   - Before OTP 26.2, an idle server without a registered name is shown as proc_lib:init_p/5.
 //   - The checks for open files, memory and memory growth need Linux's /proc.
 //   - A Ra cluster without RabbitMQ is only detected if there has been a leader election since the node started.

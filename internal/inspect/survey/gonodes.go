@@ -1,12 +1,17 @@
 package survey
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"time"
+
+	"ergo.services/ergo/gen"
 
 	"gonode/internal/format/contract"
 	"gonode/internal/inspect/health"
 	"gonode/internal/otp/evaluate"
+	"gonode/node"
 )
 
 // goNode holds the query results of a Go node.
@@ -14,6 +19,9 @@ type goNode struct {
 	sees  []string      // the nodes that it is connected to
 	scan  *health.Scan  // contains only net_ticktime; nil if the node didn't respond
 	pulse *health.Pulse // nil if the node doesn't use package observe
+
+	program  string  // the import path of its main package
+	sentinel gen.PID // see goEndingJob; zero if the node has no such process
 }
 
 // queryGoNode queries a node that isn't an Erlang node.
@@ -23,6 +31,12 @@ func queryGoNode(ctx context.Context, call evaluate.Call) (result goNode) {
 	}
 	result.scan = &health.Scan{}
 	_ = call(ctx, "net_kernel", "get_net_ticktime", &result.scan.Settings.TickTime)
+	// Every Go node has the event server, unless it was renamed, but only ProgramProcess reveals a failure.
+	for _, name := range []gen.Atom{contract.ProgramProcess, "cluster_events"} {
+		if call(ctx, "erlang", "whereis", &result.sentinel, name) == nil { // the atom undefined isn't a pid, so it is an error
+			break
+		}
+	}
 
 	begin := time.Now()
 	var f contract.Figures
@@ -30,6 +44,7 @@ func queryGoNode(ctx context.Context, call evaluate.Call) (result goNode) {
 		return result
 	}
 	end := time.Now()
+	result.program = f.Program
 	result.pulse = &health.Pulse{
 		At:         end,
 		Clock:      clockAhead(f.Clock, begin, end),
@@ -42,4 +57,73 @@ func queryGoNode(ctx context.Context, call evaluate.Call) (result goNode) {
 		Services:   f.Services,
 	}
 	return result
+}
+
+// isDraining reports whether a node that has refused a query as if it were down is still connected, as a Go node is while it
+// finishes its calls. Through a gateway, that can't be told.
+func (s *Survey) isDraining(ctx context.Context, name string) bool {
+	if s.cfg.Seed != "" {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(node.NoConnect(ctx), pulseTime)
+	defer cancel()
+	_, err := s.cfg.Node.Ping(ctx, name)
+	return err == nil
+}
+
+// goEndingJob detects why a Go node terminates. It monitors the node's sentinel, a process that exits before the connections
+// close unless the node is killed.
+func goEndingJob() job {
+	return job{
+		isForGo: true,
+		next: func(n *member) (time.Duration, bool) {
+			if n.Ending != "" || n.sentinel == (gen.PID{}) {
+				return never, false
+			}
+			return pulseInterval, false
+		},
+		run: func(ctx context.Context, s *Survey, n member) (store func(*member), err error) {
+			var reason gen.Atom
+			if s.cfg.Seed == "" {
+				reason = s.awaitExit(ctx, n.sentinel)
+			} else {
+				const window = time.Minute
+				s.mu.Lock()
+				gateway := s.gateway
+				s.mu.Unlock()
+				err = s.evaluate(ctx, gateway, window, program("exit"), map[string]any{"Pid": n.sentinel, "Window": window.Milliseconds()}, &reason)
+			}
+			return func(n *member) {
+				switch reason {
+				case contract.ProgramFailed:
+					n.Ending = health.GaveUp
+				case "shutdown", "noproc": // a draining node reports noproc to recent monitors
+					n.Ending = cmp.Or(n.Ending, health.Stopped)
+				}
+			}, err
+		},
+	}
+}
+
+// awaitExit waits until a process on a connected node exits, and returns the reason if it is an atom. It returns "" if there is
+// no connection, or if ctx is done.
+func (s *Survey) awaitExit(ctx context.Context, process any) gen.Atom {
+	box, err := s.cfg.Node.Mailbox("")
+	if err != nil { // our own node is shutting down
+		return ""
+	}
+	defer box.Close()
+	if _, err := box.Monitor(node.NoConnect(ctx), process); err != nil {
+		return ""
+	}
+	message, _ := box.Receive(ctx)
+	down, _ := message.Body.(node.Down)
+	if exit, ok := errors.AsType[*node.ExitReason](down.Reason); ok {
+		reason, _ := exit.Term.(gen.Atom)
+		return reason
+	}
+	if errors.Is(down.Reason, gen.TerminateReasonShutdown) {
+		return "shutdown"
+	}
+	return ""
 }

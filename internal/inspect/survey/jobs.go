@@ -27,6 +27,7 @@ var (
 // A job periodically runs an Erlang program on each Erlang node. Jobs don't wait for each other.
 type job struct {
 	queries []health.Query // the queries whose results it provides
+	isForGo bool           // the job monitors Go nodes instead
 
 	// next returns the interval between the starts of two runs. It also reports whether the next run is needed to complete
 	// the first assessment of the node's health. The caller holds the lock.
@@ -38,10 +39,10 @@ type job struct {
 }
 
 func jobs() [jobCount]job {
-	return [...]job{watchJob(), scanJob(), sampleJob(), restartsJob(), ownersJob()}
+	return [...]job{watchJob(), scanJob(), sampleJob(), restartsJob(), ownersJob(), goEndingJob()}
 }
 
-const watchIndex, restartsIndex, jobCount = 0, 3, 5
+const watchIndex, restartsIndex, jobCount = 0, 3, 6
 
 // jobState is the state of a job on one node.
 type jobState struct {
@@ -52,12 +53,9 @@ type jobState struct {
 
 // dispatch starts the jobs of a node that are due. The caller must hold the lock.
 func (s *Survey) dispatch(ctx context.Context, n *member) {
-	if !n.isErlang() {
-		return
-	}
 	for i, j := range jobs() {
 		p := &n.jobs[i]
-		if p.running {
+		if p.running || !j.isForGo && !n.isErlang() {
 			continue
 		}
 		interval, needed := j.next(n)

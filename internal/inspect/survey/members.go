@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"gonode/internal/otp/evaluate"
 	"gonode/internal/util/pace"
 	"gonode/node"
+	"gonode/strategy/engine"
 )
 
 // pulse updates the list of members, and runs pulseQueries on each of them.
@@ -85,7 +87,7 @@ func (s *Survey) update(peers []node.Peer) (others []string) {
 	now := make(map[string]*member, len(peers))
 	for _, p := range peers {
 		n := s.nodes[p.Name]
-		if n == nil {
+		if n == nil || n.creation != 0 && n.creation != p.Creation {
 			n = &member{Node: health.Node{Name: p.Name}}
 			if !s.lastPulse.IsZero() {
 				n.Since = time.Now()
@@ -94,7 +96,8 @@ func (s *Survey) update(peers []node.Peer) (others []string) {
 		if !p.Since.IsZero() {
 			n.Since = p.Since
 		}
-		n.Hidden, now[p.Name] = p.Hidden, n
+		n.Hidden, n.creation, now[p.Name] = p.Hidden, p.Creation, n
+		n.Named = s.cfg.Node.Discovery().(*engine.Engine).WasNamed(p.Name)
 		if !p.Hidden && p.Name != s.gateway {
 			others = append(others, p.Name)
 		}
@@ -121,26 +124,30 @@ func (s *Survey) updateMembership() {
 // queryPulse runs pulseQueries on one node and stores the results. It returns true only for an Erlang node that responded.
 func (s *Survey) queryPulse(ctx context.Context, name string, call evaluate.Call) (pulseResult, bool) {
 	begin := time.Now()
-	isDue, skipFiles := true, false
-	s.with(name, func(n *member) { isDue, skipFiles = !begin.Before(n.nextPulse), n.FilesBlocked() })
+	isDue, skipFiles, isErlang := true, false, false
+	s.with(name, func(n *member) {
+		isDue, skipFiles, isErlang = !begin.Before(n.nextPulse), n.FilesBlocked(), n.isErlang()
+	})
 	if !isDue {
 		return pulseResult{}, false
 	}
 	var results []etf.Raw
 	err := call(ctx, "lists", "zipwith3", &results, arguments(name, skipFiles)...)
 	r := read(results, pulseQueries, begin, time.Now())
-	isForeign := errors.Is(err, node.ErrUndef)
+	// A Go node refuses unknown functions as if it were down while it starts, and all functions while it drains.
+	isRefused := errors.Is(err, gen.ErrNoConnection)
 	var goResult goNode
-	if isForeign {
+	if errors.Is(err, node.ErrUndef) || isRefused && !isErlang {
 		goResult = queryGoNode(ctx, call)
 	}
+	isDraining := isRefused && !isErlang && goResult.scan == nil && s.isDraining(ctx, name)
 	if ctx.Err() != nil {
 		return r, false
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n := s.nodes[name]
-	if n == nil || err == nil && n.HasRestarted(r.Pulse) {
+	if n == nil || err == nil && n.HasRestarted(r.Pulse) || goResult.pulse != nil && n.HasRestarted(*goResult.pulse) {
 		n = &member{Node: health.Node{Name: name}}
 		s.nodes[name] = n
 	}
@@ -150,6 +157,7 @@ func (s *Survey) queryPulse(ctx context.Context, name string, call evaluate.Call
 	switch {
 	case err == nil:
 		n.Foreign, n.Opaque, n.Sees, n.silentSince = false, false, r.visible, time.Time{}
+		n.SeenAt = begin
 		n.Pulses = keep(n.Pulses, r.Pulse)
 		n.Record(health.Outcome{}, health.QueryPulse, health.QueryMemory)
 		if r.Memory == 0 {
@@ -159,8 +167,12 @@ func (s *Survey) queryPulse(ctx context.Context, name string, call evaluate.Call
 		n.Missing = err.Error()
 	case errors.Is(err, dist.ErrUnsupported):
 		n.Node, n.silentSince = health.Node{Name: name, Since: n.Since, Foreign: true, Opaque: true}, time.Time{}
-	case isForeign:
+	case isDraining:
+		n.Foreign, n.Ending = true, cmp.Or(n.Ending, health.Stopped)
+	case isRefused && goResult.scan == nil: // the node has disconnected, which the next pulse will notice
+	case isRefused, errors.Is(err, node.ErrUndef):
 		n.Foreign, n.Opaque, n.Scan, n.Sees, n.silentSince = true, false, goResult.scan, goResult.sees, time.Time{}
+		n.SeenAt, n.Program, n.sentinel = begin, cmp.Or(goResult.program, n.Program), cmp.Or(goResult.sentinel, n.sentinel)
 		if goResult.pulse != nil {
 			n.Pulses = keep(n.Pulses, *goResult.pulse)
 			n.Record(health.Outcome{}, health.QueryPulse, health.QuerySettings)
@@ -215,7 +227,9 @@ func (s *Survey) callerVia(gateway, name string, limit time.Duration) evaluate.C
 				return node.ErrUndef
 			case len(reason) == 2 && reason[1] == gen.Atom("notsup"): // {erpc, notsup}
 				return dist.ErrUnsupported
-			case len(reason) == 2 && reason[0] == gen.Atom("erpc"): // timeout or noconnection
+			case len(reason) == 2 && reason[1] == gen.Atom("noconnection"): // {erpc, noconnection}
+				return gen.ErrNoConnection
+			case len(reason) == 2 && reason[0] == gen.Atom("erpc"): // {erpc, timeout}
 				return errSilent
 			}
 		}

@@ -43,8 +43,8 @@ type Config struct {
 	// ErrorPeriod is how long Examine counts logged errors. If zero, the constant ErrorPeriod is used.
 	ErrorPeriod time.Duration
 
-	// Done is called whenever Run has new results, always from the same goroutine. It should pass the current problems to
-	// Survey.Track. If Done is nil, Run calls Track itself.
+	// Done is called whenever Run has new results, and at least every few seconds, always from the same goroutine. It should
+	// pass the current problems to Survey.Track. If Done is nil, Run calls Track itself.
 	Done func()
 }
 
@@ -80,6 +80,8 @@ type Survey struct {
 // them in place.
 type member struct {
 	health.Node
+	creation    uint32    // 0 if unknown
+	sentinel    gen.PID   // see goEndingJob
 	nextPulse   time.Time // when to query an unresponsive node again
 	silentSince time.Time
 	jobs        [jobCount]jobState
@@ -122,11 +124,19 @@ func (s *Survey) Examine(ctx context.Context) {
 	}
 }
 
-// Run queries the nodes until ctx is done.
+// Run queries the nodes until ctx is done, or until Config.Node shuts down.
 func (s *Survey) Run(ctx context.Context) {
 	ctx, stop := context.WithCancel(ctx)
 	defer s.running.Wait()
 	defer stop()
+	// Processes exit before the connections close, so the survey stops before it could take all members for lost.
+	if box, err := s.cfg.Node.Mailbox(""); err == nil {
+		defer box.Close()
+		s.running.Go(func() { // exits when the mailbox is closed
+			defer stop()
+			_, _ = box.Receive(ctx)
+		})
+	}
 	s.running.Go(func() { // exits when ctx is done
 		for pulses := 1; ctx.Err() == nil; pulses++ {
 			s.pulse(ctx)
@@ -146,13 +156,13 @@ func (s *Survey) Run(ctx context.Context) {
 			}
 		}
 	})
-	for ctx.Err() == nil {
-		isUpdated := pause(ctx, firstInterval, s.updated)
+	for evaluated := time.Now(); ctx.Err() == nil; {
+		isUpdated := pause(ctx, firstInterval, s.updated) || time.Since(evaluated) > pulseInterval // a grace period may have ended
 		if isSettled := s.dispatchAll(ctx); isSettled && s.singleRun {
 			return
 		}
 		switch {
-		case !isUpdated || s.singleRun:
+		case !isUpdated || s.singleRun || ctx.Err() != nil:
 			continue
 		case s.cfg.Done != nil:
 			s.cfg.Done()
@@ -160,6 +170,7 @@ func (s *Survey) Run(ctx context.Context) {
 			c, _, _ := s.Cluster()
 			s.Track(health.Find(c))
 		}
+		evaluated = time.Now()
 		pause(ctx, firstInterval/2, nil) // let more results arrive, so that they are evaluated together
 	}
 }
@@ -249,7 +260,7 @@ func (s *Survey) Cluster() (health.Cluster, []health.Change, time.Time) {
 	}
 	c.Gaps = health.GapsOf(slices.DeleteFunc(slices.Clone(c.Nodes), func(n health.Node) bool {
 		return n.Name == s.cfg.Node.Name() // our own node may be hidden, so its missing connections aren't gaps
-	}), now)
+	}))
 	return c, s.journal.Changes(), s.lastPulse
 }
 

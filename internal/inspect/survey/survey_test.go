@@ -156,7 +156,7 @@ func TestExpensiveJobsDoNotRunOnHealthyNode(t *testing.T) {
 	}
 	s.mu.Unlock()
 	s.running.Wait()
-	require.Equal(t, []bool{true, true, true, false, false}, running, "watch, scan, sample, restarts, owners")
+	require.Equal(t, []bool{true, true, true, false, false, false}, running, "watch, scan, sample, restarts, owners, Go")
 }
 
 func TestQueriesWithoutDataAreMarkedFailedOrSkipped(t *testing.T) {

@@ -3,14 +3,12 @@ package survey
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"ergo.services/ergo/gen"
 
 	"gonode/internal/inspect/health"
-	"gonode/node"
 )
 
 const (
@@ -73,19 +71,13 @@ func (n *member) scaledInterval(usual time.Duration) time.Duration {
 // which may close its connections before watch.erl can report the shutdown. A monitor still fires, because the VM itself
 // sends the signal. A monitor can't tell a clean shutdown from a failed application, so watch.erl takes precedence.
 func (s *Survey) monitorShutdown(ctx context.Context, name string) (stop func()) {
-	box, err := s.cfg.Node.Mailbox("")
-	if err != nil { // our own node is shutting down
-		return func() {}
-	}
-	// Ignore the error: if there is no connection, watch.erl fails too, and that failure is reported.
-	_, _ = box.Monitor(node.NoConnect(ctx), gen.ProcessID{Name: "kernel_safe_sup", Node: gen.Atom(name)})
-	s.running.Go(func() { // ends when the mailbox is closed
-		message, _ := box.Receive(ctx)
-		if down, ok := message.Body.(node.Down); ok && errors.Is(down.Reason, gen.TerminateReasonShutdown) {
+	ctx, stop = context.WithCancel(ctx)
+	s.running.Go(func() { // exits when stop is called
+		if s.awaitExit(ctx, gen.ProcessID{Name: "kernel_safe_sup", Node: gen.Atom(name)}) == "shutdown" {
 			s.with(name, func(n *member) { n.Ending = cmp.Or(n.Ending, health.Stopped) })
 		}
 	})
-	return func() { box.Close() }
+	return stop
 }
 
 // watchJob counts the errors that a node logs, and detects why the node terminates. It runs continuously.

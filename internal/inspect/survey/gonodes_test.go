@@ -1,0 +1,167 @@
+package survey
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"ergo.services/ergo/gen"
+	"github.com/stretchr/testify/require"
+
+	"gonode/internal/format/contract"
+	"gonode/internal/inspect/health"
+	"gonode/node"
+	"gonode/node/nodetest"
+	"gonode/node/observe"
+)
+
+// watcher is a node with a running survey.
+type watcher struct {
+	*node.Node
+	t      *testing.T
+	survey *Survey
+
+	mu    sync.Mutex
+	begun []string // the level, kind and node of each problem so far
+}
+
+func startWatcher(t *testing.T) *watcher {
+	w := &watcher{Node: nodetest.Start(t), t: t}
+	w.survey = New(Config{Node: w.Node, Done: func() {
+		c, _, _ := w.survey.Cluster()
+		begun, _ := w.survey.Track(health.Find(c))
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		for _, p := range begun {
+			w.begun = append(w.begun, p.Level+" "+p.Kind+" "+p.Nodes[0])
+		}
+	}})
+	var running sync.WaitGroup
+	running.Go(func() { w.survey.Run(t.Context()) }) // exits when the test ends
+	t.Cleanup(running.Wait)
+	time.Sleep(time.Second)
+	return w
+}
+
+// join starts a node, and connects it to the watcher.
+func (w *watcher) join(name string, change ...func(*node.Config)) *node.Node {
+	n := nodetest.Start(w.t, append(change, func(c *node.Config) { c.Name = name })...)
+	require.NoError(w.t, n.Connect(w.t.Context(), w.Name()))
+	return n
+}
+
+// after wakes the survey, as a change of the members does, and returns the problems that have begun when d has passed.
+func (w *watcher) after(d time.Duration) []string {
+	synctest.Wait()
+	w.survey.Wake()
+	time.Sleep(d)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.begun
+}
+
+// busy makes the drain of n take two minutes.
+func (w *watcher) busy(n *node.Node) {
+	require.NoError(w.t, n.Export("m", "sleep", func() { time.Sleep(2 * time.Minute) }))
+	go w.RPC(w.t.Context(), n.Name(), "m", "sleep", nil) // exits when the function returns
+	synctest.Wait()
+}
+
+func TestHowGoNodeLeavesDecidesWhetherItIsMissing(t *testing.T) {
+	const name = "api1@127.0.0.1"
+	for what, c := range map[string]struct {
+		leave func(w *watcher, n *node.Node, program *node.Mailbox)
+		want  []string
+	}{
+		"it stops": {func(w *watcher, n *node.Node, _ *node.Mailbox) { n.Shutdown(w.t.Context()) }, nil},
+		"it drains for a long time": {func(w *watcher, n *node.Node, _ *node.Mailbox) {
+			w.busy(n)
+			ctx, cancel := context.WithTimeout(w.t.Context(), time.Hour)
+			defer cancel()
+			n.Shutdown(ctx)
+		}, nil},
+		"its connection breaks": {func(w *watcher, n *node.Node, _ *node.Mailbox) { n.Disconnect(w.Name()) }, []string{"bad missing " + name}},
+		"it fails": {func(w *watcher, n *node.Node, program *node.Mailbox) {
+			program.CloseWith(&node.ExitReason{Term: gen.Atom(contract.ProgramFailed)})
+			synctest.Wait()
+			n.Shutdown(w.t.Context())
+		}, []string{"bad missing " + name}},
+	} {
+		for _, uptime := range []time.Duration{2 * time.Second, time.Minute} {
+			synctest.Test(t, func(t *testing.T) {
+				w := startWatcher(t)
+				n := w.join(name)
+				program, err := n.Mailbox(contract.ProgramProcess)
+				require.NoError(t, err)
+				require.Empty(t, w.after(uptime), what)
+				c.leave(w, n, program)
+				require.Equal(t, c.want, w.after(2*time.Second), what)
+			})
+		}
+	}
+}
+
+func TestRollingUpdateOfGoNodesIsNoProblem(t *testing.T) {
+	for _, hasFigures := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			w := startWatcher(t)
+			start := func(name string) *node.Node {
+				n := w.join(name + "@127.0.0.1")
+				if hasFigures {
+					require.NoError(t, observe.Serve(n, observe.Options{}))
+				}
+				w.after(3 * time.Second)
+				return n
+			}
+			old := start("api1")
+			for _, name := range []string{"api2", "api3", "api4", "api5"} {
+				next := start(name)
+				require.NoError(t, old.Shutdown(t.Context()))
+				old = next
+			}
+			require.NoError(t, old.Shutdown(t.Context()))
+			restarted := start("api5") // before the survey has noticed that the node was gone
+			require.Empty(t, w.after(11*time.Minute))
+
+			restarted.Disconnect(w.Name())
+			start("jobs1")
+			require.Equal(t, []string{"bad missing api5@127.0.0.1"}, w.after(time.Second))
+		})
+	}
+}
+
+func TestGoNodeThatStartsSlowlyIsNotSilent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := startWatcher(t)
+		n := w.join("api1@127.0.0.1", func(c *node.Config) { c.Exported = make(chan struct{}) })
+		require.Empty(t, w.after(2*time.Minute))
+		n.Disconnect(w.Name())
+		require.Equal(t, []string{"bad missing api1@127.0.0.1"}, w.after(2*time.Second))
+	})
+}
+
+func TestGoNodeThatIsAlreadyDrainingIsNotMissingLater(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := startWatcher(t)
+		n := nodetest.Start(t)
+		require.NoError(t, n.Drain(t.Context()))
+		require.NoError(t, n.Connect(t.Context(), w.Name()))
+		require.Empty(t, w.after(time.Minute))
+		c, _, _ := w.survey.Cluster()
+		require.Contains(t, []health.Ending{c.Nodes[0].Ending, c.Nodes[1].Ending}, health.Stopped)
+		require.NoError(t, n.Shutdown(t.Context()))
+		require.Empty(t, w.after(time.Minute))
+	})
+}
+
+func TestOwnShutdownLosesNoMembers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := startWatcher(t)
+		w.join("api1@127.0.0.1")
+		w.after(time.Minute)
+		require.NoError(t, w.Shutdown(t.Context()))
+		require.Empty(t, w.after(time.Minute))
+	})
+}
