@@ -44,7 +44,7 @@ require_postgres() {
 
 require_erlang() {
   require gcc gcc libc6-dev && require ip iproute2 && require systemd-analyze systemd && require openssl openssl &&
-    require chromium chromium && require javac default-jdk-headless && require_postgres &&
+    require jq jq && require curl curl && require chromium chromium && require javac default-jdk-headless && require_postgres &&
     require /usr/sbin/pgbouncer pgbouncer && integration/otp.sh && integration/otp.sh dialyzer
 }
 

@@ -12,14 +12,14 @@ import (
 )
 
 func TestDashboardRendersWithoutJavaScript(t *testing.T) {
-	source := make(fakeStrategy)
-	a := start(t, "a", freeport.Get(), discovers(source))
+	source, port := make(fakeStrategy), freeport.Get()
+	a := start(t, "a", port, discovers(source))
+	start(t, "x", port, otherCookie)
 	_, url := serve(t, a, Config{})
 	source <- strategy.Set{Nodes: strategy.Nodes("listed", "x@127.0.0.1")}
 	var body string
 	require.Eventually(t, func() bool {
 		_, body = get(t, url+"/")
-		// The node is listed as missing at once, but the reason appears only after the first dial has failed.
 		return strings.Contains(body, "x@127.0.0.1 is missing") && strings.Contains(body, "not connected: ")
 	}, patience, 10e6)
 	require.Contains(t, body, "<h1>Cluster of a@127.0.0.1</h1>")

@@ -66,7 +66,7 @@ var notRun = map[string]string{
 	"docker ":                          "needs Docker; integration/compose and integration/release run the image",
 	"apt install ":                     "needs root; integration/release installs the package",
 	"install ":                         "needs root; integration/release installs the package",
-	"jq '{routing_key":                 "the script for PagerDuty needs that service",
+	"jq '{routing_key":                 "TestPagerDutyHookOpensAndClosesIncident runs it",
 	"payload: {summary":                "the same script",
 	"curl -fsS --retry 30":             "the same script",
 	"ssh ":                             "needs another host",

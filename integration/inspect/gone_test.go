@@ -104,6 +104,39 @@ func TestDaemonDetectsCleanShutdownWithoutWatcher(t *testing.T) {
 	})
 }
 
+// gonode run monitors Go nodes itself, and gonode open lets an Erlang node do that.
+func TestKilledGoNodeIsReportedMissingButStoppedOneIsNot(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		require.NoError(t, harness.BuildCommand())
+		web, port := c.Beam("web"), freeport.Get()
+		const join = "@127.0.0.1 --set mesh_interval=1s --strategy epmd --hosts web@127.0.0.1"
+		api, jobs := c.Gonode("run --name api"+join), c.Gonode("run --name jobs"+join)
+		harness.EvalWithin(t, web, "2", "length(nodes())")
+		c.Gonode(fmt.Sprintf("run --hidden --http %d --name map", port) + join)
+		opened := c.Gonode("open web@127.0.0.1")
+		bothShow := func(words string) {
+			harness.Eventually(t, words, func() bool {
+				m := membersOf(opened)
+				return strings.Contains(m.Checked+report(m.Problems), words) && strings.Contains(get(t, port, "/members"), words)
+			})
+		}
+		bothShow("Checked: ")
+		harness.Eventually(t, "gonode run has queried the Go nodes", func() bool {
+			return strings.Contains(get(t, port, "/members"), "3 Go nodes are also responding")
+		})
+		harness.EvalWithin(t, web, "2", `length([M || P <- processes(), {monitors, Ms} <- [process_info(P, monitors)], {process, M} <- Ms,
+			is_pid(M), node(M) =/= node(), erpc:call(node(M), erlang, whereis, [gonode_program]) =:= M])`)
+
+		api.Stop(syscall.SIGTERM)
+		bothShow("api@127.0.0.1 shut down and may be restarting")
+		require.NoError(t, jobs.Cmd.Process.Kill())
+		bothShow("jobs@127.0.0.1 is missing")
+		require.NotContains(t, report(membersOf(opened).Problems)+problemMetrics(t, port), "api@")
+		opened.Stop(syscall.SIGINT)
+	})
+}
+
 // problemMetrics returns the gonode_node_problems metrics, except for the kinds that a busy machine can cause.
 func problemMetrics(t *testing.T, port int) (text string) {
 	t.Helper()

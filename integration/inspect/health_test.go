@@ -77,9 +77,9 @@ var faults = []fault{
 	{"db2", `application:start(sasl), gen_event:delete_handler(alarm_handler, alarm_handler, swap),
 		register(memsup, spawn(fun() -> put(process_memory_high_watermark, set), timer:sleep(infinity) end))`,
 		"A process on db2 is using a lot of memory"},
+	// Different versions take ten minutes to become a problem, so only the test of the recording checks these.
 	{"db1", `application:load({application, mail, [{vsn, "1.1.0"}]}), application:start(mail)`, ""},
-	{"db2", `application:load({application, mail, [{vsn, "1.2.0"}]}), application:start(mail)`,
-		"db1 runs mail 1.1.0, but db2 runs 1.2.0"},
+	{"db2", `application:load({application, mail, [{vsn, "1.2.0"}]}), application:start(mail)`, ""},
 }
 
 func TestOpenAndDoctorCommandsReportAllFaults(t *testing.T) {

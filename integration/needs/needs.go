@@ -87,6 +87,12 @@ func Script(t TB) {
 	probed(t, "script", exec.Command("script", "-qefc", "true", "/dev/null").Run())
 }
 
+// JQ is for tests that run jq and curl.
+func JQ(t TB) {
+	t.Helper()
+	probed(t, "jq", exec.Command("sh", "-c", "command -v jq && command -v curl").Run())
+}
+
 // Faketime is for tests that run Erlang nodes with a shifted clock. They need the library that otp.sh installs.
 func Faketime(t TB) { t.Helper(); need(t, "faketime") }
 

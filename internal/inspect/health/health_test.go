@@ -58,7 +58,13 @@ func sampled(samples ...Sample) func(*Node) {
 }
 
 func TestFindsAllProblemsInRecordedUnhealthyCluster(t *testing.T) {
-	found := Find(recorded(t, "testdata/sick.json"))
+	c := recorded(t, "testdata/sick.json")
+	for _, n := range c.Nodes { // versions may differ while the nodes are new
+		for i := range n.Pulses {
+			n.Pulses[i].Started = n.Pulses[i].Started.Add(-deployTime)
+		}
+	}
+	found := Find(c)
 	require.Equal(t, []string{
 		"stuck1 is connected, but doesn't answer",
 		"db3@127.0.0.1 is missing",
@@ -75,6 +81,7 @@ func TestFindsAllProblemsInRecordedUnhealthyCluster(t *testing.T) {
 		"The disk at /data on db1 is almost full",
 		"The host of db2 is low on memory",
 		"busy1 is overloaded: 9 processes are waiting for 1 scheduler",
+		"db1 runs mail 1.1.0, but db2 runs 1.2.0",
 	}, texts(found))
 	for _, p := range found {
 		require.NotEmpty(t, p.Why, p.Text)

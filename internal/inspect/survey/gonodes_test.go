@@ -22,27 +22,31 @@ type watcher struct {
 	*node.Node
 	t      *testing.T
 	survey *Survey
+	sleep  func(time.Duration) // advances the bubble's clock
 
 	mu    sync.Mutex
 	begun []string // the level, kind and node of each problem so far
 }
 
-func startWatcher(t *testing.T) *watcher {
-	w := &watcher{Node: nodetest.Start(t), t: t}
-	w.survey = New(Config{Node: w.Node, Done: func() {
-		c, _, _ := w.survey.Cluster()
-		begun, _ := w.survey.Track(health.Find(c))
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		for _, p := range begun {
-			w.begun = append(w.begun, p.Level+" "+p.Kind+" "+p.Nodes[0])
-		}
-	}})
-	var running sync.WaitGroup
-	running.Go(func() { w.survey.Run(t.Context()) }) // exits when the test ends
-	t.Cleanup(running.Wait)
-	time.Sleep(time.Second)
-	return w
+// withWatcher calls f with a new watcher, in a synctest bubble.
+func withWatcher(t *testing.T, f func(*testing.T, *watcher)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &watcher{Node: nodetest.Start(t), t: t, sleep: time.Sleep}
+		w.survey = New(Config{Node: w.Node, Done: func() {
+			c, _, _ := w.survey.Cluster()
+			begun, _ := w.survey.Track(health.Find(c))
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			for _, p := range begun {
+				w.begun = append(w.begun, p.Level+" "+p.Kind+" "+p.Nodes[0])
+			}
+		}})
+		var running sync.WaitGroup
+		running.Go(func() { w.survey.Run(t.Context()) }) // exits when the test ends
+		t.Cleanup(running.Wait)
+		w.sleep(time.Second)
+		f(t, w)
+	})
 }
 
 // join starts a node, and connects it to the watcher.
@@ -56,7 +60,7 @@ func (w *watcher) join(name string, change ...func(*node.Config)) *node.Node {
 func (w *watcher) after(d time.Duration) []string {
 	synctest.Wait()
 	w.survey.Wake()
-	time.Sleep(d)
+	w.sleep(d)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.begun
@@ -64,7 +68,7 @@ func (w *watcher) after(d time.Duration) []string {
 
 // busy makes the drain of n take two minutes.
 func (w *watcher) busy(n *node.Node) {
-	require.NoError(w.t, n.Export("m", "sleep", func() { time.Sleep(2 * time.Minute) }))
+	require.NoError(w.t, n.Export("m", "sleep", func() { w.sleep(2 * time.Minute) }))
 	go w.RPC(w.t.Context(), n.Name(), "m", "sleep", nil) // exits when the function returns
 	synctest.Wait()
 }
@@ -90,8 +94,7 @@ func TestHowGoNodeLeavesDecidesWhetherItIsMissing(t *testing.T) {
 		}, []string{"bad missing " + name}},
 	} {
 		for _, uptime := range []time.Duration{2 * time.Second, time.Minute} {
-			synctest.Test(t, func(t *testing.T) {
-				w := startWatcher(t)
+			withWatcher(t, func(t *testing.T, w *watcher) {
 				n := w.join(name)
 				program, err := n.Mailbox(contract.ProgramProcess)
 				require.NoError(t, err)
@@ -105,8 +108,7 @@ func TestHowGoNodeLeavesDecidesWhetherItIsMissing(t *testing.T) {
 
 func TestRollingUpdateOfGoNodesIsNoProblem(t *testing.T) {
 	for _, hasFigures := range []bool{true, false} {
-		synctest.Test(t, func(t *testing.T) {
-			w := startWatcher(t)
+		withWatcher(t, func(t *testing.T, w *watcher) {
 			start := func(name string) *node.Node {
 				n := w.join(name + "@127.0.0.1")
 				if hasFigures {
@@ -133,8 +135,7 @@ func TestRollingUpdateOfGoNodesIsNoProblem(t *testing.T) {
 }
 
 func TestGoNodeThatStartsSlowlyIsNotSilent(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := startWatcher(t)
+	withWatcher(t, func(t *testing.T, w *watcher) {
 		n := w.join("api1@127.0.0.1", func(c *node.Config) { c.Exported = make(chan struct{}) })
 		require.Empty(t, w.after(2*time.Minute))
 		n.Disconnect(w.Name())
@@ -143,8 +144,7 @@ func TestGoNodeThatStartsSlowlyIsNotSilent(t *testing.T) {
 }
 
 func TestGoNodeThatIsAlreadyDrainingIsNotMissingLater(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := startWatcher(t)
+	withWatcher(t, func(t *testing.T, w *watcher) {
 		n := nodetest.Start(t)
 		require.NoError(t, n.Drain(t.Context()))
 		require.NoError(t, n.Connect(t.Context(), w.Name()))
@@ -157,8 +157,7 @@ func TestGoNodeThatIsAlreadyDrainingIsNotMissingLater(t *testing.T) {
 }
 
 func TestOwnShutdownLosesNoMembers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := startWatcher(t)
+	withWatcher(t, func(t *testing.T, w *watcher) {
 		w.join("api1@127.0.0.1")
 		w.after(time.Minute)
 		require.NoError(t, w.Shutdown(t.Context()))
