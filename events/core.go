@@ -9,6 +9,7 @@ import (
 
 	"ergo.services/ergo/gen"
 
+	"gonode/dist"
 	"gonode/etf"
 )
 
@@ -37,6 +38,7 @@ type effects interface {
 	reply(*call)
 	monitor(gen.PID) error // on success, core.processDown is called when the monitor fires
 	demonitor(gen.PID)
+	lacks(node gen.Atom, features dist.Flags) bool
 	startRelay(node gen.Atom, feed int64) // an Erlang node responds through core.relayMessage
 	after(d time.Duration, f func()) (cancel func())
 }
@@ -138,6 +140,9 @@ func (c *core) find(pid gen.PID) (*feed, *subscriber) {
 
 // subscribe adds a subscriber, or replaces its options. It returns false if there is no room.
 func (c *core) subscribe(pid gen.PID, o options) bool {
+	if _, up := c.member(pid.Node); !up && c.lacksMonitors(pid.Node) {
+		return true // the subscription has already ended with its connection
+	}
 	if _, sub := c.find(pid); sub == nil && !c.makeRoom() {
 		return false
 	}
@@ -146,6 +151,11 @@ func (c *core) subscribe(pid gen.PID, o options) bool {
 	}
 	c.feeds[pid.Node].subscribe(pid, o)
 	return true
+}
+
+// lacksMonitors reports whether a node can't tell the server that a subscriber has exited.
+func (c *core) lacksMonitors(node gen.Atom) bool {
+	return c.lacks(node, dist.FlagDistMonitor|dist.FlagDistMonitorName)
 }
 
 // makeRoom reports whether there is room for another subscriber. At the limit, it evicts a subscriber from the node that

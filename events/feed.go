@@ -142,8 +142,10 @@ func (f *feed) nodeDown(down NodeDown) {
 	f.connected, f.downSeq = false, down.Seq
 	f.suspend()
 	f.releaseCalls()
-	// A visitor gets a new identity with each connection, so its subscribers can't come back.
-	f.removeFunc(func(sub *subscriber) bool { return down.Visitor || sub.options.unsubscribed })
+	// A visitor gets a new identity with each connection, so its subscribers can't come back. Without monitors, the end
+	// of the connection is the only sign that subscribers have exited.
+	allEnd := down.Visitor || f.core.lacksMonitors(f.node)
+	f.removeFunc(func(sub *subscriber) bool { return allEnd || sub.options.unsubscribed })
 }
 
 // interrupted handles a monitor that failed because the connection was lost; the monitored process may still be alive.

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"gonode/dist"
 )
 
 // A Hub delivers events to subscribers, all of which see them in the same order. The zero value is ready to
@@ -16,6 +18,10 @@ type Hub struct {
 	// Logger reports panics and timeouts in functions passed to [Notify], and problems in the server created by
 	// [NewServer]. If nil, slog.Default() is used.
 	Logger *slog.Logger
+
+	// PeerLacks tells the server created by [NewServer] whether a node lacks one of the features. If nil, all nodes are
+	// assumed to have them. A node sets it for its own hub.
+	PeerLacks func(node string, features dist.Flags) bool
 
 	mu        sync.Mutex // also guards the subscriptions
 	seq       uint64

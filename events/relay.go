@@ -7,6 +7,7 @@ import (
 
 	"ergo.services/ergo/gen"
 
+	"gonode/dist"
 	"gonode/etf"
 	"gonode/internal/otp/evaluate"
 )
@@ -48,6 +49,10 @@ func (f *feed) hasRelay() bool { return f.relay != gen.PID{} }
 
 // requestRelay asks the node to start a relay. As long as there is no relay, the feed sends to the subscribers directly.
 func (f *feed) requestRelay() {
+	if f.core.lacks(f.node, dist.FlagSpawn) { // the node doesn't run Erlang code
+		f.monitorSubscribers()
+		return
+	}
 	f.core.startRelay(f.node, f.id)
 	f.setTimer(relayWait, f.monitorSubscribers)
 }

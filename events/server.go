@@ -11,6 +11,7 @@ import (
 	"ergo.services/ergo/act"
 	"ergo.services/ergo/gen"
 
+	"gonode/dist"
 	"gonode/etf"
 )
 
@@ -22,8 +23,8 @@ import (
 //
 // The server starts one relay process on each Erlang node that has subscribers. The relay exits when the last of these
 // subscriptions ends, when this node has restarted, or after 20 minutes without a connection. Until it has started, an
-// event that is in transit when the connection breaks can be lost. Subscriptions on a visitor node end with its
-// connection; see [Visitors].
+// event that is in transit when the connection breaks can be lost. Subscriptions on a visitor node (see [Visitors]) or on
+// a C or Java node end with its connection.
 func NewServer(hub *Hub) gen.ProcessFactory {
 	return func() gen.ProcessBehavior { return &server{hub: hub} }
 }
@@ -157,6 +158,10 @@ func (s *server) monitor(pid gen.PID) error {
 }
 
 func (s *server) demonitor(pid gen.PID) { _ = s.DemonitorPID(pid) }
+
+func (s *server) lacks(node gen.Atom, features dist.Flags) bool {
+	return s.hub.PeerLacks != nil && s.hub.PeerLacks(string(node), features)
+}
 
 func (s *server) startRelay(node gen.Atom, feed int64) {
 	rex := gen.ProcessID{Name: "rex", Node: node}

@@ -11,6 +11,7 @@ import (
 
 	"ergo.services/ergo/gen"
 
+	"gonode/dist"
 	"gonode/etf"
 	"gonode/internal/testkit/relaytest"
 )
@@ -34,7 +35,8 @@ type simTimer struct {
 	f  func()
 }
 
-// simNode is a simulated node. Nodes whose names begin with "go" can't run a relay.
+// simNode is a simulated node. Nodes whose names begin with "go" can't run a relay. Those that begin with "python" also
+// lack spawn requests, and those that begin with "java" lack monitors too.
 type simNode struct {
 	name      gen.Atom
 	creation  uint32
@@ -269,7 +271,14 @@ func (w *world) monitor(pid gen.PID) error {
 
 func (w *world) demonitor(pid gen.PID) { delete(w.nodes[pid.Node].monitored, pid) }
 
+func (w *world) lacks(node gen.Atom, features dist.Flags) bool {
+	return strings.HasPrefix(string(node), "java") || strings.HasPrefix(string(node), "python") && features == dist.FlagSpawn
+}
+
 func (w *world) startRelay(node gen.Atom, feed int64) {
+	if w.lacks(node, dist.FlagSpawn) && w.nodes[node].up != nil {
+		panic(fmt.Sprintf("%s can't run a relay", node))
+	}
 	if n := w.nodes[node]; !strings.HasPrefix(string(node), "go") {
 		w.toNode(n, func() {
 			pid := w.newPID(n)

@@ -8,6 +8,7 @@ import (
 
 	"ergo.services/ergo/gen"
 
+	"gonode/dist"
 	"gonode/etf"
 	"gonode/node"
 )
@@ -57,12 +58,12 @@ func Whereis(ctx context.Context, n *node.Node, name any) (gen.PID, error) {
 }
 
 // call calls a function of Erlang's global module on a connected node, and returns the pid of that node's
-// global_name_server. It skips Go nodes, which don't have that process.
+// global_name_server. It skips other kinds of nodes, which don't have that process.
 func call(ctx context.Context, n *node.Node, function string, result any, args ...any) (server gen.PID, err error) {
 	failed := ErrNoNodes
 	for _, peer := range n.Nodes() {
 		server, err = n.Whereis(node.NoConnect(ctx), peer.Name, "global_name_server")
-		if errors.Is(err, gen.ErrProcessUnknown) {
+		if errors.Is(err, gen.ErrProcessUnknown) || errors.Is(err, dist.ErrUnsupported) {
 			continue
 		}
 		if err == nil {

@@ -38,7 +38,8 @@ type Config struct {
 
 	// NamedBy, if set, is the node that assigns this node a dynamic name, as with erl -sname undefined. It is
 	// meant for short-lived programs that connect only to that node: an Erlang node keeps every node name
-	// that it has seen in memory, but it reuses the names that it assigns.
+	// that it has seen in memory, but it reuses the names that it assigns. C and Java nodes can't assign
+	// names, so Start then picks a random one.
 	//
 	// Start connects to the NamedBy node and fails if it cannot. The new node is hidden and cannot be reached
 	// by other nodes, so Name, Hidden, Listen, Listener and EPMD are ignored.

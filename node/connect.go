@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"slices"
 	"strconv"
@@ -17,6 +18,7 @@ import (
 	"gonode/dist"
 	"gonode/dist/handshake"
 	"gonode/events"
+	"gonode/internal/otp/visitor"
 	"gonode/internal/util/syserr"
 	"gonode/node/internal/peers"
 	"gonode/strategy/engine"
@@ -348,19 +350,27 @@ func (n *Node) fallbackIP(ctx context.Context, failed *ConnectError) string {
 	return last
 }
 
-// requestName connects to the node in Config.NamedBy, which assigns this node a name. It saves the connection in
-// n.naming, where Start picks it up.
+// requestName connects to the node in Config.NamedBy, which assigns this node a name. If that node can't,
+// requestName picks a name and connects again.
 func (n *Node) requestName(ctx context.Context) error {
 	if n.cfg.NamedBy == "" {
 		return nil
 	}
+	_, host, _ := dist.ParseName(n.cfg.NamedBy)
+	err := n.dialAs(ctx, dist.Hello{Name: gen.Atom(host), Flags: n.cfg.Flags | dist.FlagNameMe})
+	if visitor.NeedsOwnName(err) {
+		name := visitor.RandomName(n.cfg.NamedBy)
+		return n.dialAs(ctx, dist.Hello{Name: gen.Atom(name), Flags: n.cfg.Flags, Creation: rand.Uint32() | 4})
+	}
+	return err
+}
+
+// dialAs connects to the node in Config.NamedBy, and adopts the name that results from the handshake. It saves the
+// connection in n.naming, where Start picks it up.
+func (n *Node) dialAs(ctx context.Context, hello dist.Hello) error {
 	peer := gen.Atom(n.cfg.NamedBy)
 	return n.dial(ctx, peer, func(nc net.Conn) (err error) {
-		_, host, _ := dist.ParseName(n.cfg.NamedBy)
-		i := handshake.Initiator{
-			Self: dist.Hello{Name: gen.Atom(host), Flags: n.cfg.Flags | dist.FlagNameMe},
-			Peer: peer, Cookie: n.cfg.Cookie, StepTimeout: n.cfg.SetupTime,
-		}
+		i := handshake.Initiator{Self: hello, Peer: peer, Cookie: n.cfg.Cookie, StepTimeout: n.cfg.SetupTime}
 		if n.naming.result, err = i.Handshake(ctx, nc); err != nil {
 			return err
 		}
@@ -410,6 +420,15 @@ func (n *Node) Nodes() []Peer {
 	}
 	slices.SortFunc(nodes, func(a, b Peer) int { return cmp.Compare(a.Name, b.Name) })
 	return nodes
+}
+
+// PeerLacks reports whether one of the features was missing from the latest handshake of the named node, which may have
+// disconnected since. It returns false for a node that has never been connected.
+//
+// C, Java and Python nodes lack dist.FlagSpawn. This node can't run code on such a peer, and doesn't expect it to have
+// OTP's processes, so it doesn't poll it.
+func (n *Node) PeerLacks(name string, features dist.Flags) bool {
+	return n.peers.Lacks(gen.Atom(name), features)
 }
 
 func describe(c *peers.Conn) Peer {

@@ -189,7 +189,7 @@ func (n *Node) ask(ctx context.Context, q form.Request) (form.Answer, error) {
 // formRPC implements form.Asker.RPC.
 func (n *Node) formRPC(ctx context.Context, node, module, function string, result any, args ...any) error {
 	err := n.RPC(NoConnect(ctx), node, module, function, result, args...)
-	if errors.Is(err, ErrUndef) {
+	if errors.Is(err, ErrUndef) || errors.Is(err, dist.ErrUnsupported) {
 		return fmt.Errorf("%w: %w", form.ErrNotErlang, err)
 	}
 	return err

@@ -15,6 +15,7 @@ import (
 // startEventServer starts the process that handles event subscriptions from Erlang, and makes it reachable under every
 // name in Config.EventNames.
 func (n *Node) startEventServer() error {
+	n.hub.PeerLacks = n.PeerLacks
 	for i, name := range n.cfg.EventNames {
 		server := gen.Atom(n.cfg.EventNames[0])
 		factory := events.NewServer(&n.hub)

@@ -24,7 +24,8 @@ type Down struct {
 
 // Monitor creates a monitor on target for the local process watcher. The target is a gen.PID or gen.ProcessID on any
 // node, or a gen.Atom registered on this node. The watcher receives a [Down] message when the target exits, or right
-// away if the target does not exist or its node is unreachable.
+// away if the target does not exist or its node is unreachable. As in Erlang, a monitor on a process of a C or Java node
+// only fires when the connection is lost.
 //
 // Monitor connects to the target's node if necessary, and blocks until the attempt completes or ctx is done.
 //

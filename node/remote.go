@@ -174,7 +174,8 @@ func (n *Node) Ping(ctx context.Context, name string) (time.Duration, error) {
 //
 // Call fails without waiting for ctx if the process does not exist (the error wraps gen.ErrProcessUnknown), if it
 // exits before replying (an *ExitReason), or if its node is unreachable or goes down (gen.ErrNoConnection or a
-// *ConnectError). If ctx is done first, the call is canceled and a late reply is dropped.
+// *ConnectError). If ctx is done first, the call is canceled and a late reply is dropped. As in Erlang, a call to a
+// missing process on a C or Java node waits for ctx, because such nodes don't support monitors.
 func (n *Node) Call(ctx context.Context, to, request, reply any) error {
 	return n.callAs(ctx, n.ergo.PID(), to, request, reply)
 }
@@ -233,7 +234,8 @@ func (n *Node) callOn(ctx context.Context, c *peers.Conn, call dist.Signal, repl
 
 // RPC runs module:function(args...) on a node and decodes the return value into the value that result points to,
 // following the rules of etf.Unmarshal. If result is nil, the return value is discarded. RPC uses erpc, which C and
-// Java nodes do not support. If node is this node, RPC runs a function added by [Node.Export].
+// Java nodes do not support; the error then wraps dist.ErrUnsupported. If node is this node, RPC runs a function added
+// by [Node.Export].
 //
 // If the function raises an exception, the error wraps an *Exception with the class, reason and stack trace. If the
 // function does not exist, the error wraps [ErrUndef]. RPC fails without waiting for ctx if the node is unreachable

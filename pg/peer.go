@@ -123,7 +123,9 @@ func (s *Scope) handle(message node.Message) {
 // discover sends a discover message to a node's scope, which replies with its members. If we already know that scope,
 // discover also resends our members, because the scope may have dropped them when the connection was lost.
 func (s *Scope) discover(node string) {
-	s.send(gen.ProcessID{Name: s.name, Node: gen.Atom(node)}, protected.Discover(s.box.PID()))
+	if !s.node.PeerLacks(node, dist.FlagSpawn) { // a C or Java node has no scope, and may not expect the message
+		s.send(gen.ProcessID{Name: s.name, Node: gen.Atom(node)}, protected.Discover(s.box.PID()))
+	}
 	if p := s.peers[gen.Atom(node)]; p != nil {
 		s.sendMembers(p)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"ergo.services/ergo/gen"
 
+	"gonode/dist"
 	"gonode/events"
 	"gonode/internal/inspect/health"
 	"gonode/internal/util/pace"
@@ -94,6 +95,9 @@ func (p *pinger) round(ctx context.Context, onlyNew bool) {
 }
 
 func (p *pinger) measure(ctx context.Context, peer node.Peer) {
+	if p.node.PeerLacks(peer.Name, dist.FlagSpawn) {
+		return // a healthy C node may have no net_kernel, and Erlang nodes don't ping it by themselves either
+	}
 	timed, cancel := context.WithTimeout(node.NoConnect(ctx), pingTime)
 	defer cancel()
 	rtt, err := p.node.Ping(timed, peer.Name)

@@ -21,6 +21,9 @@ const reachTime = 2 * time.Second // timeout for checking whether one node can r
 func (d *Doctor) Cluster(ctx context.Context, from *node.Node, targets []string) []Finding {
 	var all []Finding
 	for _, target := range targets {
+		if from.Connect(ctx, target) == nil && from.PeerLacks(target, dist.FlagSpawn) {
+			continue // a healthy C node may not respond to pings
+		}
 		rtt, err := from.Ping(ctx, target)
 		if err != nil {
 			f := bad("ping", target, causeHandshake, "it doesn't respond to net_adm:ping/1", "check the node's log")
@@ -47,7 +50,9 @@ func (d *Doctor) mesh(ctx context.Context, c health.Cluster, via map[string]*sur
 				Text: "it is a hidden node: nodes() doesn't list it, and other nodes don't connect to it automatically"})
 			continue
 		}
-		visible = append(visible, a.Name)
+		if !a.Opaque {
+			visible = append(visible, a.Name)
+		}
 		if a.Foreign && a.Scan == nil {
 			found = append(found, Finding{Level: LevelNote, Check: "mesh", Subject: a.Name, Cause: causeNoBEAM,
 				Text: "it isn't an Erlang node, so it can't report which nodes it is connected to"})

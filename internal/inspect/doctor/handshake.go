@@ -14,16 +14,25 @@ import (
 	"gonode/dist"
 	"gonode/dist/handshake"
 	"gonode/dist/tlsdist"
+	"gonode/internal/otp/visitor"
 )
 
 // handshake runs a handshake as a hidden node, and closes the connection.
 func (d *Doctor) handshake(ctx context.Context, target string, nc net.Conn) Finding {
-	defer nc.Close()
 	_, err := d.runHandshake(ctx, target, nc, d.TLS)
+	nc.Close()
 	if err == nil {
 		return ok("handshake", target, "the cookie is correct")
 	}
-	return d.refused(ctx, target, nc.RemoteAddr().String(), err)
+	address := nc.RemoteAddr().String()
+	if d.Unnamed && visitor.NeedsOwnName(err) {
+		if again, failed := d.connect(ctx, address); failed == nil {
+			named := *d
+			named.Self, named.Unnamed = visitor.RandomName(target), false
+			return named.handshake(ctx, target, again)
+		}
+	}
+	return d.refused(ctx, target, address, err)
 }
 
 // runHandshake performs the distribution handshake, over TLS if secure is not nil.

@@ -236,7 +236,7 @@ func (c *Conn) Post(sig *dist.Signal) error {
 }
 
 // route returns the underlying connection on which to send a signal. It returns nil if the signal was delivered
-// locally, was queued until the connection is up, or was rejected. full reports that the queue is full.
+// locally, was queued until the connection is up, was skipped or was rejected. full reports that the queue is full.
 func (c *Conn) route(sig *dist.Signal) (wire *dist.Conn, full bool, err error) {
 	if c.isSelf {
 		own := *sig // make a copy, because the receiver may modify the signal
@@ -246,9 +246,21 @@ func (c *Conn) route(sig *dist.Signal) (wire *dist.Conn, full bool, err error) {
 		return nil, false, err
 	}
 	if c.isOpen.Load() {
-		return c.wire.Load(), false, nil
+		wire = c.wire.Load()
+	} else {
+		wire, full, err = c.enqueue(sig)
 	}
-	return c.enqueue(sig)
+	if wire != nil && skips(wire, sig) {
+		return nil, false, nil
+	}
+	return wire, full, err
+}
+
+// skips reports whether sig is about a monitor that the peer doesn't support, as is the case for C and Java nodes. Like
+// the BEAM, a node doesn't send such a signal, and the monitor only fires when the connection ends.
+func skips(wire *dist.Conn, sig *dist.Signal) bool {
+	return (sig.Kind == dist.KindMonitor || sig.Kind == dist.KindDemonitor) &&
+		!wire.Flags().Has(dist.FlagDistMonitor|dist.FlagDistMonitorName)
 }
 
 // connectionError translates the error of a closed connection to the one that processes expect from Ergo.
@@ -323,6 +335,9 @@ func (c *Conn) open() {
 	defer c.mu.Unlock()
 	wire := c.wire.Load()
 	for i := range c.waiting {
+		if skips(wire, &c.waiting[i]) {
+			continue
+		}
 		if err := wire.Post(&c.waiting[i]); err != nil && !errors.Is(err, dist.ErrClosed) {
 			c.Peer.peers.cfg.Logger.Error("message not sent", "peer", string(c.Name), "error", err)
 		}

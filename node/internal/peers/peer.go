@@ -26,8 +26,9 @@ type Peer struct {
 	next    *Conn    // the future connection, which queues signals until it is up; may be nil
 	conn    *Conn    // the current connection, even if it is ending; or nil
 	past    Past
-	lastIP  string // the IP address at the other end of the last connection
-	counted bool   // conn has ended and its traffic has been added to Peers.totals
+	flags   dist.Flags // what the peer announced in its latest handshake
+	lastIP  string     // the IP address at the other end of the last connection
+	counted bool       // conn has ended and its traffic has been added to Peers.totals
 }
 
 // Past is the connection history of a node.
@@ -46,6 +47,14 @@ func (ps *Peers) Past(name gen.Atom) Past {
 		return p.past
 	}
 	return Past{}
+}
+
+// Lacks reports whether one of the features was missing from a peer's latest handshake.
+func (ps *Peers) Lacks(name gen.Atom, features dist.Flags) bool {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	p := ps.all[name]
+	return p != nil && p.past.Connects > 0 && !p.flags.Expand().Has(features)
 }
 
 // LastIP returns the IP address from the most recent connection to a peer, or "" if there has been none.
@@ -80,6 +89,7 @@ func (p *Peer) begin(wire *dist.Conn, id uint64, inbound, claimed bool) *Conn {
 	c.Since = time.Now()
 	c.claimed.Store(claimed)
 	c.wire.Store(wire)
+	p.flags = c.Hello().Flags
 	switch {
 	case p.past.Connects == 0:
 		p.peers.evictOldest()

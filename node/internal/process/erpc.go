@@ -2,6 +2,8 @@ package process
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"strconv"
 
 	"ergo.services/ergo/gen"
@@ -30,6 +32,9 @@ func (t *Table) CallFunction(ctx context.Context, c *peers.Conn, call FunctionCa
 		Module: "erpc", Function: "execute_call", Arity: 4,
 		Message: etf.List{tag, call.Module, call.Function, call.Args},
 	})
+	if errors.Is(err, dist.ErrUnsupported) {
+		return fmt.Errorf("%w: only Erlang and Go nodes support RPC", dist.ErrUnsupported)
+	}
 	if err != nil {
 		return err
 	}

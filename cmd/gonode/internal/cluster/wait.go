@@ -13,6 +13,7 @@ import (
 
 	"gonode/cmd/gonode/internal/remote"
 	"gonode/daemon/admin"
+	"gonode/dist"
 	"gonode/dist/handshake"
 	"gonode/internal/cli"
 	"gonode/internal/util/input"
@@ -48,6 +49,9 @@ command.`,
 			defer a.Busy("waiting for %s", s.name)()
 			err := retryUntil(cmd.Context(), timeout, interval, func(ctx context.Context) error {
 				result, err := s.query(ctx)
+				if errors.Is(err, dist.ErrUnsupported) && members == 0 && len(nodes) == 0 {
+					return nil // a C or Java node is up, but can't list its members
+				}
 				if err != nil {
 					return err
 				}
@@ -153,7 +157,7 @@ func isPermanent(err error) bool {
 		}
 	}
 	code := cli.ExitCode(err)
-	return code == cli.ExitRefused || code == cli.ExitUsage
+	return code == cli.ExitRefused || code == cli.ExitUsage || errors.Is(err, dist.ErrUnsupported)
 }
 
 // checkMembers returns an error that describes the unmet conditions, or nil if all are met.

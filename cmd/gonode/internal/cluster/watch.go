@@ -22,6 +22,7 @@ import (
 	"gonode/dist/handshake"
 	"gonode/internal/cli"
 	"gonode/internal/format/eventjson"
+	"gonode/internal/otp/visitor"
 	"gonode/internal/util/pace"
 	"gonode/node"
 	"gonode/strategy"
@@ -114,7 +115,7 @@ func (f *watchFlags) watchNodes(ctx context.Context, a *cli.App, targets []strin
 	cfg.MeshInterval = time.Second
 	for {
 		if f.Name == "" {
-			cfg.Name = remote.RandomName(targets[0])
+			cfg.Name = visitor.RandomName(targets[0]) // the target may not be running yet, so it can't assign a name
 		}
 		err := f.watchAs(ctx, a, cfg, targets, c)
 		if f.Name != "" || !errors.Is(err, handshake.ErrAlive) {
@@ -140,11 +141,9 @@ func (f *watchFlags) watchAs(ctx context.Context, a *cli.App, cfg node.Config, t
 		return errors.Join(err, service.Leave(n, service.ShutdownTime))
 	}
 	var attempts sync.WaitGroup // the goroutines exit when ctx is done
-	attempts.Go(func() {
-		if c.poll(ctx, remote.Target{From: n, Name: targets[0]}) {
-			cancel(nil)
-		}
-	})
+	if c.polls {
+		attempts.Go(func() { cancel(c.poll(ctx, remote.Target{From: n, Name: targets[0]})) })
+	}
 	for _, target := range targets {
 		attempts.Go(func() {
 			// Discovery already connects to the targets. This loop exists only to see the errors, so that the command
@@ -302,15 +301,18 @@ func newTracker(c *condition, polls bool) *tracker {
 	return &tracker{condition: c, polls: polls && c.op != "" && c.node == "", up: map[string]bool{}}
 }
 
-// poll queries a node's members until the condition is met or ctx is done. It reports whether the condition is met.
-func (c *tracker) poll(ctx context.Context, t remote.Target) bool {
-	for c.polls && pace.Sleep(ctx, pollTime) {
-		if names, err := t.Visible(ctx); err == nil && c.matchesCount(len(names)) {
+// poll queries a node's members until the condition is met or ctx is done. It fails if the node can't list them.
+func (c *tracker) poll(ctx context.Context, t remote.Target) error {
+	for pace.Sleep(ctx, pollTime) {
+		switch names, err := t.Visible(ctx); {
+		case errors.Is(err, dist.ErrUnsupported):
+			return refusal{err}
+		case err == nil && c.matchesCount(len(names)):
 			c.met.Store(true)
-			return true
+			return nil
 		}
 	}
-	return false
+	return nil
 }
 
 // reset clears the known members, because the event stream is about to list them again.

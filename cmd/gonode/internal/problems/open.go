@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gonode/cmd/gonode/internal/remote"
+	"gonode/dist"
 	"gonode/internal/cli"
 	"gonode/internal/inspect/dashboard"
 	"gonode/internal/inspect/survey"
@@ -85,6 +86,9 @@ func open(ctx context.Context, a *cli.App, f *remote.Flags, target, listen strin
 		return err
 	}
 	defer t.Close()
+	if t.From.PeerLacks(t.Name, dist.FlagSpawn) {
+		return errors.New("the node can't be inspected: only Erlang and Go nodes support RPC")
+	}
 	if listen == "" {
 		listen = "127.0.0.1:0"
 	}

@@ -11,6 +11,7 @@ import (
 
 	"gonode/cmd/gonode/internal/cluster"
 	"gonode/cmd/gonode/internal/remote"
+	"gonode/dist"
 	"gonode/internal/cli"
 	"gonode/internal/cli/output"
 	"gonode/internal/util/pace"
@@ -157,10 +158,13 @@ func (p *pinger) ping(ctx context.Context) (float64, error) {
 		p.target = t.Name
 	}
 	rtt, err := p.From.Ping(timed, p.target)
-	if err != nil {
+	if err = remote.Explain(ctx, timed, p.timeout, err); err != nil {
+		if cli.ExitCode(err) == cli.ExitTimeout && p.From.PeerLacks(p.target, dist.FlagSpawn) {
+			err = cli.WithHint(err, "the node accepts connections, but a C node only responds to pings if its program does")
+		}
 		p.Close()
 	}
-	return float64(rtt.Microseconds()) / 1000, remote.Explain(ctx, timed, p.timeout, err)
+	return float64(rtt.Microseconds()) / 1000, err
 }
 
 func view() output.View[pong] {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gonode/cmd/gonode/internal/remote"
+	"gonode/dist"
 	"gonode/internal/cli"
 )
 
@@ -24,7 +25,7 @@ func Send(a *cli.App) *cobra.Command {
 		Long: "Send a term to the process that is registered as NAME on NODE. With --as call, send it as\n" +
 			"gen_server:call/2 does, and print the reply. With --as cast, send it as gen_server:cast/2 does.\n" +
 			"TERM is an Erlang term, or JSON with -i json. If it is -, it is read from standard input.\n\n" +
-			"The exit code is 3 if there is no process with this name.",
+			"The exit code is 3 if an Erlang or Go node has no process with this name.",
 		Example: "  gonode send worker@a@127.0.0.1 '{job, 1}'\n  gonode send counter@a@127.0.0.1 get --as call",
 		Args:    cli.Takes("NAME@NODE TERM", 2, 3),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -52,7 +53,7 @@ func Send(a *cli.App) *cobra.Command {
 			}
 			err = f.With(cmd.Context(), a, target, f.timeout, func(ctx context.Context, t remote.Target) error {
 				to.Node = gen.Atom(t.Name)
-				if !unchecked {
+				if !unchecked && !t.From.PeerLacks(t.Name, dist.FlagSpawn) {
 					if _, err := t.From.Whereis(ctx, t.Name, string(to.Name)); err != nil {
 						return explainNoProcess(err)
 					}

@@ -175,6 +175,9 @@ func (t Target) fill(ctx context.Context, m *admin.Member) {
 	if err == nil {
 		m.Release, _ = etf.Text(release)
 	}
+	if e, ok := errors.AsType[*node.Exception](err); ok && etf.Equal(e.Reason, etf.Tuple{gen.Atom("erpc"), gen.Atom("notsup")}) {
+		return // a C node may not respond to a ping, and net_adm:ping/1 disconnects a node whose response is wrong
+	}
 	timed, err := t.Call(ctx, "timer", "tc", gen.Atom("net_adm"), gen.Atom("ping"), etf.List{name})
 	if pair, ok := timed.(etf.Tuple); err == nil && ok && len(pair) == 2 && pair[1] == gen.Atom("pong") {
 		micros, _ := pair[0].(int64)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"strconv"
 	"strings"
@@ -48,14 +47,6 @@ func (f *Flags) Add(fs *pflag.FlagSet, usage string) {
 		Type: "port",
 		Help: "port of the node, if it runs without epmd or the port is forwarded (default from epmd)",
 	})
-}
-
-// RandomName returns a name for the hidden node, for use when the target may not be running yet and so can't assign one. It
-// picks from only 1000 names, because each name becomes an atom that the peers never free. Two commands may therefore pick
-// the same name, so the caller should set node.Config.Yield and retry if a peer reports that the name is in use.
-func RandomName(target string) string {
-	_, host, _ := dist.ParseName(target)
-	return fmt.Sprintf("gonode%d@%s", rand.N(1000), host)
 }
 
 // Config returns the configuration of the hidden node. Each attempt to connect may take as long as timeout.
@@ -195,18 +186,16 @@ func (f *Flags) open(ctx context.Context, a *cli.App, target, at string, timeout
 	if f.Name == "" {
 		cfg.NamedBy = target
 	}
-	var found atomic.Bool
+	var connected atomic.Bool
 	resolve := cfg.Resolve
 	cfg.Resolve = func(ctx context.Context, name string) (string, error) {
-		if found.Load() && !f.Reconnects {
+		if connected.Load() && !f.Reconnects {
 			return "", errLost
 		}
 		if name == target {
 			name = at
 		}
-		address, err := resolve(ctx, name)
-		found.Store(err == nil)
-		return address, err
+		return resolve(ctx, name)
 	}
 	timed, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -214,6 +203,7 @@ func (f *Flags) open(ctx context.Context, a *cli.App, target, at string, timeout
 	if t.From, err = node.Start(timed, cfg); err == nil {
 		err = t.From.Connect(timed, target)
 	}
+	connected.Store(err == nil)
 	if err != nil {
 		t.Close()
 	}
