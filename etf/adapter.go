@@ -67,7 +67,7 @@ func present(value any) any {
 func instantOf(term any) (at time.Time, err error) {
 	err = Convert(term, &at)
 	m, _ := term.(Map)
-	if _, isText := term.([]byte); m.module() == moduleTime || isText && at.Year() <= 0 {
+	if _, isText := Text(term); m.module() == moduleTime || isText && at.Year() <= 0 {
 		return at, errors.New("a Time has no date")
 	}
 	return at, err
@@ -139,8 +139,11 @@ func (r *Reader) hasFields() bool {
 	if module, isMap := r.module(); isMap {
 		return !isScalar(module)
 	}
-	in := r.in
-	return in.Uint8() == tagList && in.Uint32() > 0 && in.Uint8() == tagSmallTuple
+	first := *r
+	if first.in.Uint8() != tagList || first.in.Uint32() == 0 {
+		return false
+	}
+	return first.IsAtom() || first.in.Uint8() == tagSmallTuple
 }
 
 // isScalar reports whether an Elixir struct stands for a single value.

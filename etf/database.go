@@ -93,12 +93,12 @@ func (c column) scan(v reflect.Value, term any) error {
 	if text, ok := scalarText(term); ok {
 		value = text
 	}
-	if _, isText := term.([]byte); isText && c.isTime { // let Scan parse the string before trying ISO 8601
+	if _, isText := Text(term); isText && c.isTime { // let Scan parse the string before trying ISO 8601
 		if got, err := scan(v.Addr(), value); err == nil && got != nil {
 			return nil
 		}
 	}
-	if c.isTime && c.name != "Date" {
+	if tuple, _ := term.(Tuple); c.isTime && (c.name != "Date" || len(tuple) == 3) {
 		if at, err := instantOf(term); err == nil {
 			value = at
 		}

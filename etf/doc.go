@@ -32,7 +32,7 @@
 // # Terms
 //
 // Erlang values are called terms. Decoding into a variable of type any stores one of the following types. Package gen
-// is part of the module ergo.services/ergo.
+// is part of the module ergo.services/ergo; to avoid importing it, use the aliases [Atom], [PID], [Ref] and [ProcessID].
 //
 //	Go type           Erlang term
 //	int64, *big.Int   integer; *big.Int only if int64 is too small

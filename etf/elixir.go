@@ -101,7 +101,7 @@ func (f timeForm) spec() TypeSpec {
 	switch {
 	case !f.isTuple:
 		return typeOf(strings.TrimPrefix(string(f.module), "Elixir.") + ".t")
-	case f.module == moduleDate, f.module == moduleTime:
+	case f.module == moduleDate:
 		return triple
 	}
 	return typeOf("tuple", triple, triple)
@@ -146,33 +146,31 @@ func (f timeForm) encode(t time.Time) (any, error) {
 }
 
 func (f timeForm) tuple(t time.Time) Tuple {
-	date, clock := Tuple{t.Year(), int(t.Month()), t.Day()}, Tuple{t.Hour(), t.Minute(), t.Second()}
-	switch f.module {
-	case moduleDate:
+	date := Tuple{t.Year(), int(t.Month()), t.Day()}
+	if f.module == moduleDate {
 		return date
-	case moduleTime:
-		return clock
 	}
-	return Tuple{date, clock}
+	return Tuple{date, Tuple{t.Hour(), t.Minute(), t.Second()}}
 }
 
 func decodeTime(r *Reader, v reflect.Value) error {
-	at := r.in.Offset()
+	start, at := *r, r.in.Offset()
 	var d elixirDateTime
 	var err error
 	switch tag, _, _ := r.in.Peek2(); tag {
-	case tagBinary:
+	case tagBinary, tagString:
 		return decodeISOTime(r, v)
 	case tagMap:
 		err = r.into(&d)
 	default:
-		var parts [2][3]int
-		err = r.into(&parts)
-		d.elixirDay = elixirDay{parts[0][0], parts[0][1], parts[0][2]}
-		d.Hour = parts[1][0]
-		d.Minute = parts[1][1]
-		d.Second = parts[1][2]
-		d.Struct = moduleNaiveDateTime
+		var ok bool
+		if d, ok = r.calendarTuple(); !ok && tag == tagList && r.in.Err() == nil {
+			*r = start
+			return decodeISOTime(r, v)
+		}
+		if !ok {
+			return r.mismatch(at, timeType)
+		}
 	}
 	switch d.Struct {
 	case moduleDate, moduleNaiveDateTime, moduleDateTime:
@@ -208,7 +206,7 @@ var isoLayouts = []string{
 func decodeISOTime(r *Reader, v reflect.Value) error {
 	at := r.in.Offset()
 	const maxLength = 64
-	if text, _ := r.text(); len(text) <= maxLength {
+	if text, ok := r.text(); ok && len(text) <= maxLength {
 		text = strings.Replace(text, " ", "T", 1)
 		for _, layout := range isoLayouts {
 			if t, err := time.Parse(layout, text); err == nil {

@@ -63,7 +63,7 @@ func TestDecodeTimes(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		`1`:                       "1 doesn't fit time.Time",
-		`{2026,2,3}`:              "doesn't fit time.Time",
+		`{4,5,6}`:                 "doesn't fit time.Time",
 		`{{2026,2,3},{4,5,a}}`:    "doesn't fit time.Time",
 		`{{2026,2,30},{0,0,0}}`:   "2026-02-30 00:00:00 is not a valid time",
 		`{{2026,13,1},{0,0,0}}`:   "not a valid time",

@@ -345,7 +345,8 @@ func (info *structInfo) decodeMap(r *Reader, v reflect.Value) error {
 	r.wrapper = nil
 	keys := keySet{seen: make([]bool, len(info.fields))}
 	var rest Map
-	err := r.eachPair(v.Type(), func(int, int) error {
+	isOtherStruct := false
+	err := r.eachPair(v.Type(), func(offset int) error {
 		key := r.in.Offset()
 		i, isModule := info.readKey(r)
 		switch {
@@ -353,7 +354,8 @@ func (info *structInfo) decodeMap(r *Reader, v reflect.Value) error {
 			keys.isStruct = true
 			module := r.Term()
 			if info.module != "" && module != any(info.module) && r.in.Err() == nil || module == any(moduleNotLoaded) {
-				return r.mismatch(at, v.Type())
+				isOtherStruct = true
+				return valueErrorf("")
 			}
 			if info.module == "" && info.rest != nil {
 				rest = append(rest, Pair{structKey, module})
@@ -376,12 +378,15 @@ func (info *structInfo) decodeMap(r *Reader, v reflect.Value) error {
 			fallthrough
 		default: // skip unknown keys, and repeated keys in a keyword list (the first value wins)
 			if i < 0 {
-				keys.ignore(key)
+				keys.ignore(offset)
 			}
 			r.skip()
 		}
 		return nil
 	})
+	if isOtherStruct {
+		return r.mismatch(at, v.Type())
+	}
 	if err == nil && r.in.Err() == nil {
 		err = info.check(r, v, at, &keys, wrapper)
 	}

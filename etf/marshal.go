@@ -50,7 +50,7 @@ import (
 //	date        encodes a time.Time as a Date
 //	time        encodes a time.Time or pgtype.Time as a Time
 //	naive       encodes a time.Time as a NaiveDateTime in UTC
-//	calendar    encodes a time.Time as {{Y, M, D}, {H, M, S}} in UTC and whole seconds; with date or time, as that half
+//	calendar    encodes a time.Time as {{Y, M, D}, {H, M, S}} in UTC and whole seconds; with date, as {Y, M, D}
 //	second      encodes a time.Time without fractional seconds
 //	millisecond encodes a time.Time with milliseconds
 //	duration    encodes a time.Duration or pgtype.Interval as a Duration

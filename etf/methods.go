@@ -206,6 +206,7 @@ func decodeText(t reflect.Type, plain decodeFunc) decodeFunc {
 		_, err := structInfoOf(t)
 		takesMaps = err == nil
 	}
+	takesInet := isAddress(t)
 	return func(r *Reader, v reflect.Value) error {
 		if module, isMap := r.module(); isMap && takesMaps && !isScalar(module) {
 			return plain(r, v)
@@ -218,6 +219,9 @@ func decodeText(t reflect.Type, plain decodeFunc) decodeFunc {
 		read := r.text
 		if isStruct {
 			read = r.decimal
+		}
+		if tag, _, _ := r.in.Peek2(); tag == tagSmallTuple && takesInet {
+			read = func() (string, bool) { return r.inetText(t) }
 		}
 		isNumber := r.isNumber()
 		text, ok := read()

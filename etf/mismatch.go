@@ -79,6 +79,28 @@ func remedy(term any, t reflect.Type) string {
 	case module != "":
 		return "; send " + expected(t)
 	}
+	return erlangRemedy(term, t)
+}
+
+// erlangRemedy is like remedy for the values that are usual in Erlang.
+func erlangRemedy(term any, t reflect.Type) string {
+	tuple, _ := term.(Tuple)
+	_, isText := Text(term)
+	switch {
+	case t == timeType:
+		return "; send {{Y, M, D}, {H, M, S}}, or text as from calendar:system_time_to_rfc3339/2"
+	case t == durationType:
+		return "; send a number of milliseconds"
+	case isText && t.Kind() == reflect.Slice && isBytes(t) && !planOf(t).uses(asText):
+		return "; send unicode:characters_to_binary(Text)"
+	case len(tuple) == 0:
+	case t.Kind() == reflect.String && t != atomType, planOf(t).receive == asText:
+		return "; send text"
+	case t.Kind() == reflect.Map, t.Kind() == reflect.Slice:
+		return "; send a " + map[reflect.Kind]string{reflect.Map: "map", reflect.Slice: "list"}[t.Kind()]
+	case t.Kind() == reflect.Struct && isPlainStruct(t) && reflect.TypeOf(tuple[0]) == atomType:
+		return fmt.Sprintf(`; send a map, or tag the struct etf:"tuple=%s" for a record`, displayText(tuple[0]))
+	}
 	return ""
 }
 

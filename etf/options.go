@@ -92,6 +92,9 @@ func (f *fieldInfo) setOptions(t reflect.Type, tag string) error {
 			return fmt.Errorf("unknown option %q", option)
 		}
 	}
+	if form.isTuple && (form.module == moduleTime || form.digits == 3) {
+		return fmt.Errorf("option %q can't be combined with time or millisecond", "calendar")
+	}
 	if !c.convertsValues() && c.set == nil {
 		return nil
 	}
@@ -213,6 +216,9 @@ func (c conversion) forWrapper(t reflect.Type, get convertFunc, levels int) *con
 	}
 	convert := func(v reflect.Value) (any, error) {
 		value, err := get(v)
+		if date, ok := value.(elixirDate); ok && c.time != nil && c.time.isTuple { // a pgtype.Date
+			return Tuple{date.Year, date.Month, date.Day}, err
+		}
 		if err != nil || reflect.TypeOf(value) != innerType { // nothing to convert, as for a NULL value
 			return value, err
 		}

@@ -98,7 +98,7 @@ func (c conversion) forEcto(t reflect.Type, levels int) *converter {
 	case c.duration && isInterval(t):
 		convert, spec = c.interval, typeOf("Duration.t")
 	case c.time != nil && c.time.module == moduleTime && isTimeOfDay(t):
-		convert, spec = c.timeOfDay, c.time.spec()
+		convert, spec = c.timeOfDay, typeOf("Time.t")
 	case c.postgrex && isRange(t):
 		bound := c.forType(t.Field(0).Type, levels-1)
 		convert = func(v reflect.Value) (any, error) { return rangeOf(v, bound) }

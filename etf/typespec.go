@@ -153,7 +153,7 @@ func wrapped(t reflect.Type, spec TypeSpec) TypeSpec {
 		return spec.orNil()
 	}
 	if t.Name() == "Date" {
-		spec.Type = "Date.t"
+		spec = timeForm{module: moduleDate, isTuple: spec.Type == "tuple"}.spec()
 	}
 	spec.Nullable = false
 	return typeOf("|", spec, typeOf("String.t")).orNil() // a time in a database may be "infinity"

@@ -21,8 +21,9 @@ func (a acceptor) of(t reflect.Type) acceptor {
 
 // Accepted describes the terms that [Unmarshal] accepts for type t, which is usually a larger set than [Specs.Of]
 // describes. The description may be too permissive: for example, a string accepts a Date, so its description allows
-// any struct. All keys of a struct are optional, so Dialyzer doesn't report a missing key that is required. Most
-// descriptions are added to Named under names that end in _arg, but descriptions of unnamed tuples are not.
+// any struct. All keys of a struct are optional, so Dialyzer doesn't report a missing key that is required. Of property
+// lists, only those that consist of pairs are described, as in Elixir. Most descriptions are added to Named under names that
+// end in _arg, but descriptions of unnamed tuples are not.
 func (s *Specs) Accepted(t reflect.Type) TypeSpec {
 	s.init()
 	return s.accept(acceptor{typ: t})
@@ -44,10 +45,14 @@ func (s *Specs) accept(a acceptor) TypeSpec {
 	case p.receive == byKind:
 		return s.acceptKind(a)
 	}
-	if a.typ.Kind() == reflect.Struct {
-		return typeOf("|", s.text(), typeOf("number"), typeOf("map"))
+	spec := typeOf("|", s.text(), typeOf("number"), typeOf("map"))
+	if a.typ.Kind() != reflect.Struct {
+		spec = typeOf("|", s.text(), s.acceptKind(a))
 	}
-	return typeOf("|", s.text(), s.acceptKind(a))
+	if isAddress(a.typ) {
+		spec.Args = append(spec.Args, typeOf("tuple"))
+	}
+	return spec
 }
 
 func (s *Specs) acceptKind(a acceptor) TypeSpec {
@@ -156,7 +161,7 @@ func (s *Specs) bytes() TypeSpec { return s.orNull(typeOf("iodata")) }
 func (s *Specs) time() TypeSpec {
 	return s.named(acceptor{typ: timeType}, func() TypeSpec {
 		return typeOf("|", typeOf("DateTime.t"), typeOf("NaiveDateTime.t"), typeOf("Date.t"), typeOf("Time.t"),
-			typeOf("String.t"), typeOf("tuple"), s.null())
+			typeOf("IO.chardata"), typeOf("tuple"), s.null())
 	})
 }
 

@@ -7,8 +7,6 @@ import (
 	"unicode/utf8"
 
 	"ergo.services/ergo/gen"
-
-	"gonode/internal/util/wire"
 )
 
 // Unmarshal decodes data produced by [Marshal] or Erlang's term_to_binary and stores the term in the value that v
@@ -27,8 +25,10 @@ import (
 //	map[K]struct{}      also a MapSet
 //	structs             map, keyword list, or the form that the blank field selects; see [Marshal]
 //	time.Duration       integer number of milliseconds, Duration without months or years; a day is 24 hours
-//	time.Time           DateTime; as UTC: Date, NaiveDateTime, {{Y, M, D}, {H, M, S}}; Time on 1 January of the
-//	                    year 0; ISO 8601 text for any of them
+//	time.Time           DateTime; as UTC: Date, NaiveDateTime, {Y, M, D} from the year 24, {{Y, M, D}, {H, M, S}},
+//	                    where S may be a float; Time on 1 January of the year 0; ISO 8601 text for any of them
+//	url.URL             text, URI, the result of uri_string:parse/1, or a map of the fields
+//	netip.Addr, net.IP  text, or a tuple as in Erlang's inet; also {Address, N} for netip.AddrPort and netip.Prefix
 //	pointers            what the element type accepts
 //	sql.NullString etc. what the type of the value accepts
 //	term types          a term of that type
@@ -47,6 +47,9 @@ import (
 // also [DisallowUnknownFields]. If a keyword list repeats a key, the first value counts, as with Keyword.get. Slices
 // and maps are replaced, not merged. An association that Ecto has not loaded is an error, so preload it or leave out
 // the field.
+//
+// A keyword list may be any property list, as in Erlang's proplists module: an atom stands for {Atom, true}, and terms
+// without a key are ignored, provided that the list has an atom or a pair as well.
 //
 // A struct that keeps data in unexported fields (see [Marshal]) rejects the keys of these fields. If a struct uses a field
 // such as Valid to distinguish values from NULL, the key of that field is required. An Elixir struct must have at least one
@@ -392,19 +395,18 @@ func (r *Reader) eachElement(t reflect.Type, f func(i, left int) error) error {
 		}
 	case tagString: // a list of integers from 0 to 255, each in one byte
 		b := r.in.Bytes(int(r.in.Uint16()))
-		in, buf := r.in, r.buf
-		defer func() { r.in, r.buf = in, buf }()
-		r.buf = make([]byte, 0, 2*len(b))
+		terms := make([]byte, 0, 2*len(b))
 		for _, c := range b {
-			r.buf = append(r.buf, tagSmallInteger, c)
+			terms = append(terms, tagSmallInteger, c)
 		}
-		r.in = wire.NewReader(r.buf)
-		for i := range b {
-			if err := f(i, len(b)-i); err != nil {
-				return err
+		return r.readFrom(terms, func() error {
+			for i := range b {
+				if err := f(i, len(b)-i); err != nil {
+					return err
+				}
 			}
-		}
-		return nil
+			return nil
+		})
 	case tagMap:
 		return r.mapSet(t, f)
 	}
@@ -503,7 +505,7 @@ func newMapDecoder(t reflect.Type) decodeFunc {
 	return func(r *Reader, v reflect.Value) error {
 		out := reflect.MakeMap(t)
 		tag, _, _ := r.in.Peek2()
-		err := r.eachPair(t, func(int, int) error {
+		err := r.eachPair(t, func(int) error {
 			k, err := r.mapKeyOf(t, key())
 			switch {
 			case err != nil || r.in.Err() != nil:
@@ -594,6 +596,10 @@ func (r *Reader) mapKeyOf(t reflect.Type, decode decodeFunc) (reflect.Value, err
 	if k.Kind() == reflect.Interface {
 		if b, ok := k.Interface().([]byte); ok { // a slice can't be a map key, so use a string
 			k.Set(reflect.ValueOf(string(b)))
+		} else if list, ok := k.Interface().(List); ok {
+			if text, _ := Text(list); text != "" && isMeantAsText(text) {
+				k.Set(reflect.ValueOf(text))
+			}
 		}
 	}
 	if !k.Comparable() {
@@ -602,25 +608,16 @@ func (r *Reader) mapKeyOf(t reflect.Type, decode decodeFunc) (reflect.Value, err
 	return k, nil
 }
 
-// eachPair is like eachElement for a map or keyword list. f decodes one key and its value.
-func (r *Reader) eachPair(t reflect.Type, f func(i, left int) error) error {
+// eachPair is like eachElement for a map or property list. f decodes one key and its value. It receives the key's offset
+// in the input, which it can only use after it has returned; see readFrom.
+func (r *Reader) eachPair(t reflect.Type, f func(key int) error) error {
 	at := r.in.Offset()
 	switch r.in.Uint8() {
 	case tagMap:
-		return r.each("map", int(r.in.Uint32()), 2, f)
+		return r.each("map", int(r.in.Uint32()), 2, func(int, int) error { return f(r.in.Offset()) })
 	case tagList, tagNil:
 		r.in.Seek(at)
-		keyword := true
-		err := r.eachElement(t, func(i, left int) error {
-			n, ok := r.tupleSize()
-			if keyword = ok && n == 2; keyword {
-				return f(i, left)
-			}
-			return valueErrorf("")
-		})
-		if keyword {
-			return err
-		}
+		return r.eachProperty(t, f)
 	}
 	return r.mismatch(at, t)
 }

@@ -111,7 +111,7 @@ func (g generator) structType(depth int) reflect.Type {
 		field := reflect.StructField{Name: fmt.Sprint("F", i), Type: g.goType(g.IntN(depth))}
 		for range 8 { // most options are valid for only a few types, so try several
 			options := pick(g, "date", "time", "naive", "second", "duration", "decimal", "atom", "postgrex", "mapset",
-				"date,mapset", "keyword", "omitempty", "required", "strict", "")
+				"date,mapset", "calendar", "date,calendar", "keyword", "omitempty", "required", "strict", "")
 			field.Tag = reflect.StructTag(fmt.Sprintf("etf:%q", key+","+options))
 			if with := append(slices.Clip(fields), field); etf.CheckType(reflect.StructOf(with)) == nil {
 				fields = with

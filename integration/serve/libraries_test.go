@@ -71,6 +71,16 @@ var libraries = []library{
 	{new(struct {
 		V pgtype.Timestamp `etf:",naive,second"`
 	}), []string{`~N[2026-02-03 04:05:06]`, `nil`}, ""},
+	{new(struct{ V pgtype.Date }), []string{`{2026, 2, 3}`, `~c"2026-02-03"`}, `~D[2026-02-03]`},
+	{new(struct {
+		V pgtype.Date `etf:",calendar"`
+	}), []string{`{2026, 2, 3}`, `nil`}, ""},
+	{new(struct {
+		V pgtype.Timestamptz `etf:",calendar"`
+	}), []string{`{{2026, 2, 3}, {4, 5, 6.5}}`, `~c"2026-02-03T04:05:06Z"`, `~c"2026-02-03 05:05:06+01"`}, `{{2026, 2, 3}, {4, 5, 6}}`},
+	{new(struct {
+		V *timestamppb.Timestamp `etf:",calendar"`
+	}), []string{`{{2026, 2, 3}, {4, 5, 6}}`, `~c"2026-02-03T04:05:06Z"`}, `{{2026, 2, 3}, {4, 5, 6}}`},
 	{new(struct{ V pgtype.UUID }), []string{`"c56a4180-65aa-42ec-a945-5fd21dec0538"`, `nil`}, ""},
 	{new(struct{ V pgtype.Text }), []string{`"text"`, `nil`}, ""},
 	{new(struct{ V pgtype.Int8 }), []string{`5`, `nil`}, ""},
@@ -99,6 +109,8 @@ var libraries = []library{
 	{new(struct{ V netip.Prefix }), []string{`"192.0.2.0/24"`}, ""},
 	{new(struct{ V url.URL }), []string{`"https://a:b@example.org:8443/x?y=1#z"`, `URI.parse("https://a:b@example.org:8443/x?y=1#z")`},
 		`"https://a:b@example.org:8443/x?y=1#z"`},
+	{new(struct{ V url.URL }), []string{`:uri_string.parse(~c"http://a@[::1]:80/x%20y?z#f")`}, `"http://a@[::1]:80/x%20y?z#f"`},
+	{new(struct{ V netip.Addr }), []string{`elem(:inet.parse_address(~c"2001:db8::1"), 1)`}, `"2001:db8::1"`},
 	{new(struct{ V *url.URL }), []string{`"https://example.org/x"`, `nil`}, ""},
 }
 

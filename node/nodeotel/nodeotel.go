@@ -109,8 +109,8 @@ func headersOf(label any) propagation.MapCarrier {
 		return headers
 	}
 	const size = len("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01")
-	if text, ok := label.([]byte); ok && len(text) >= size {
-		return propagation.MapCarrier{traceparent: string(text)}
+	if text, _ := etf.Text(label); len(text) >= size {
+		return propagation.MapCarrier{traceparent: text}
 	}
 	return nil
 }
