@@ -57,23 +57,26 @@ var auditSenders = map[string]func(*auditedNode){
 	"forwarded cast": func(a *auditedNode) { a.elixir.Cast("front", `:forward`) },
 }
 
-func startAudited(t *testing.T, service string, drainTime time.Duration) *auditedNode {
-	a := new(auditedNode)
-	a.Node, a.elixir = nodetest.Pair(t, warningsTo(&a.log), func(c *node.Config) { c.DrainTime = drainTime })
-	require.NoError(t, auditServices[service](a.Node, func(ctx context.Context) {
-		select {
-		case <-time.After(recordTime):
-			a.recorded.Add(1)
-		case <-ctx.Done():
-		}
-	}))
-	require.NoError(t, node.ServeMethods(a.Node, "front", node.Methods{
-		"report":  func() { time.Sleep(reportTime) },
-		"forward": func() { _ = a.cast("audit", "record") },
-	}))
-	a.elixir.Async("front", `:report`)
-	synctest.Wait()
-	return a
+// withAudited runs test in a synctest bubble.
+func withAudited(t *testing.T, service string, drainTime time.Duration, test func(*testing.T, *auditedNode)) {
+	synctest.Test(t, func(t *testing.T) {
+		a := new(auditedNode)
+		a.Node, a.elixir = nodetest.Pair(t, warningsTo(&a.log), func(c *node.Config) { c.DrainTime = drainTime })
+		require.NoError(t, auditServices[service](a.Node, func(ctx context.Context) {
+			select {
+			case <-time.After(recordTime):
+				a.recorded.Add(1)
+			case <-ctx.Done():
+			}
+		}))
+		require.NoError(t, node.ServeMethods(a.Node, "front", node.Methods{
+			"report":  func() { time.Sleep(reportTime) },
+			"forward": func() { _ = a.cast("audit", "record") },
+		}))
+		a.elixir.Async("front", `:report`)
+		synctest.Wait()
+		test(t, a)
+	})
 }
 
 func (a *auditedNode) cast(service, function gen.Atom) error {
@@ -101,8 +104,7 @@ func TestDrainFinishesWhatServicesReceiveDuringEarlierWork(t *testing.T) {
 	for service := range auditServices {
 		for sender, send := range auditSenders {
 			t.Run(service+"/"+sender, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					a := startAudited(t, service, time.Minute)
+				withAudited(t, service, time.Minute, func(t *testing.T, a *auditedNode) {
 					a.sendAfter(reportTime-recordTime/2, 40, send)
 					require.Less(t, a.stop(t), reportTime+40*recordTime+time.Second/2)
 					require.EqualValues(t, 40, a.recorded.Load())
@@ -116,8 +118,7 @@ func TestDrainFinishesWhatServicesReceiveDuringEarlierWork(t *testing.T) {
 func TestSteadySenderDoesNotProlongDrain(t *testing.T) {
 	for sender, send := range auditSenders {
 		t.Run(sender, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				a := startAudited(t, "one worker", time.Minute)
+			withAudited(t, "one worker", time.Minute, func(t *testing.T, a *auditedNode) {
 				const interval = recordTime/2 + time.Millisecond // the service can't keep up
 				for i := range 100 {
 					a.sendAfter(time.Duration(i)*interval, 1, send)
@@ -138,8 +139,7 @@ func TestShutdownLogsHowMuchWorkItDiscards(t *testing.T) {
 	} {
 		for sender, send := range auditSenders {
 			t.Run(name+"/"+sender, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					a := startAudited(t, "one worker", test.drainTime)
+				withAudited(t, "one worker", test.drainTime, func(t *testing.T, a *auditedNode) {
 					a.sendAfter(reportTime/3, 30, send)
 					a.sendAfter(test.secondBatch, 10, send)
 					a.stop(t)
@@ -152,8 +152,7 @@ func TestShutdownLogsHowMuchWorkItDiscards(t *testing.T) {
 }
 
 func TestDrainFollowsWorkFromServiceToService(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a := startAudited(t, "methods", time.Minute)
+	withAudited(t, "methods", time.Minute, func(t *testing.T, a *auditedNode) {
 		step := func(next func() error) func() {
 			return func() { time.Sleep(reportTime); assert.NoError(t, next()) }
 		}
@@ -173,8 +172,7 @@ func TestDrainFollowsWorkFromServiceToService(t *testing.T) {
 
 // A program's Options.Stop runs between Drain and Shutdown.
 func TestShutdownFinishesLocalCastsThatFollowDrain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a := startAudited(t, "methods", time.Minute)
+	withAudited(t, "methods", time.Minute, func(t *testing.T, a *auditedNode) {
 		require.NoError(t, a.Drain(t.Context()))
 		for range 10 {
 			require.NoError(t, a.cast("audit", "record"))
@@ -185,8 +183,7 @@ func TestShutdownFinishesLocalCastsThatFollowDrain(t *testing.T) {
 }
 
 func TestIdleNodeStopsAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a := startAudited(t, "methods", time.Minute)
+	withAudited(t, "methods", time.Minute, func(t *testing.T, a *auditedNode) {
 		time.Sleep(2 * reportTime)
 		require.Less(t, a.stop(t), 10*time.Millisecond)
 		require.Empty(t, a.log.String())
@@ -195,8 +192,7 @@ func TestIdleNodeStopsAtOnce(t *testing.T) {
 
 // A caller may have picked the node just before an OnDrain hook removed it from its process groups.
 func TestDrainAcceptsCallsBrieflyAfterItsHooks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a := startAudited(t, "methods", time.Minute)
+	withAudited(t, "methods", time.Minute, func(t *testing.T, a *auditedNode) {
 		left := make(chan struct{})
 		a.OnDrain(func() { time.Sleep(time.Second); close(left) })
 		go a.Drain(t.Context()) // exits before the node has stopped
@@ -210,8 +206,7 @@ func TestDrainAcceptsCallsBrieflyAfterItsHooks(t *testing.T) {
 
 func TestDrainDoesNotWaitForAbandonedCall(t *testing.T) {
 	for _, service := range []string{"one worker", "dedicated worker"} {
-		synctest.Test(t, func(t *testing.T) {
-			a := startAudited(t, service, time.Minute)
+		withAudited(t, service, time.Minute, func(t *testing.T, a *auditedNode) {
 			a.elixir.Async("audit", `:record`)
 			synctest.Wait()
 			a.elixir.Call("audit", `:record`, recordTime/2).Exits(`:timeout`) // it is still queued

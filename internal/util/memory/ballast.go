@@ -5,23 +5,19 @@ import (
 	"sync"
 )
 
-// ballastSize is the size of the ballast, unless memory is scarce.
-const ballastSize = 16 << 20
-
-var (
-	ballast     []byte
-	ballastOnce sync.Once
-)
-
 // KeepBallast adds an unused allocation to the heap for the rest of the process's life. Go collects garbage whenever the
 // heap has doubled, so without this ballast, a small program would collect after every few large messages. KeepBallast does
 // nothing if it has been called before, or if the user has set GOGC.
-func KeepBallast() {
-	ballastOnce.Do(func() {
-		if os.Getenv("GOGC") == "" {
-			ballast = newBallast(Part(8, ballastSize))
-		}
-	})
+func KeepBallast() { ballast() }
+
+var ballast = sync.OnceValue(func() []byte { return newBallast(wantedBallast()) })
+
+// wantedBallast returns the size of the ballast in bytes.
+func wantedBallast() int {
+	if os.Getenv("GOGC") != "" {
+		return 0
+	}
+	return Part(8, 16<<20)
 }
 
 // newBallast returns an allocation that counts as part of Go's heap, but takes no physical memory as long as nobody writes

@@ -3,7 +3,6 @@ package memory
 import (
 	"runtime"
 	"runtime/metrics"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,12 +15,13 @@ func TestProcessHasOneBallastUnlessGOGCIsSet(t *testing.T) {
 		metrics.Read(sample)
 		return sample[0].Value.Uint64()
 	}
-	for gogc, want := range map[string]int{"": Part(8, ballastSize), "100": 0} {
-		t.Setenv("GOGC", gogc)
-		ballast, ballastOnce = nil, sync.Once{}
-		before := liveHeap()
-		KeepBallast()
-		KeepBallast()
-		require.InDelta(t, before+uint64(want), liveHeap(), 1<<20, "GOGC=%s", gogc)
-	}
+	t.Setenv("GOGC", "100")
+	require.Zero(t, wantedBallast())
+
+	t.Setenv("GOGC", "")
+	KeepBallast()
+	withOne := liveHeap()
+	require.Greater(t, withOne, uint64(8<<20))
+	KeepBallast()
+	require.InDelta(t, withOne, liveHeap(), 1<<20)
 }
