@@ -19,11 +19,13 @@ import (
 	"testing"
 	"time"
 
+	"ergo.services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
 	"gonode/daemon/admin"
 	"gonode/epmd"
 	"gonode/internal/cli"
+	"gonode/internal/format/contract"
 	"gonode/node"
 	"gonode/strategy"
 )
@@ -258,4 +260,28 @@ func TestMisspelledPermissionIsRejected(t *testing.T) {
 	status := r.notified("READY=1")
 	require.Contains(t, status, "STATUS=configuration not reloaded: ")
 	require.Contains(t, status, problem)
+}
+
+// The health checks of other nodes monitor the program's process to tell a failure from a deployment.
+func TestProgramProcessRevealsFailedStart(t *testing.T) {
+	env := map[string]string{"XDG_RUNTIME_DIR": t.TempDir(), "GONODE_COOKIE": "secret"}
+	a := &cli.App{
+		Name: "program", Stdout: t.Output(), Stderr: t.Output(),
+		LookupEnv: func(name string) (string, bool) { v, ok := env[name]; return v, ok },
+	}
+	received := make(chan any, 1)
+	root := Command(a, Program{Start: func(ctx context.Context, n *node.Node) error {
+		box, err := n.Mailbox("")
+		if err == nil {
+			_, err = box.Monitor(ctx, gen.Atom(contract.ProgramProcess))
+		}
+		n.OnDrain(func() {
+			message, _ := box.Receive(t.Context())
+			received <- message.Body
+		})
+		return errors.Join(err, errors.New("no database"))
+	}})
+	a.Prepare(root)
+	require.NotEqual(t, cli.ExitOK, a.Execute(t.Context(), root, []string{"--name", "go@127.0.0.1", "--epmd", "none"}))
+	require.Equal(t, &node.ExitReason{Term: gen.Atom(contract.ProgramFailed)}, (<-received).(node.Down).Reason)
 }
