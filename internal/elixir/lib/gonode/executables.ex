@@ -11,33 +11,33 @@ defmodule Gonode.Executables do
   @spec register(Program.t(), Path.t()) :: :ok
   def register(program, file) do
     entry = {Program.file_name(program), Path.relative_to_cwd(file), program.dir}
-    remove_unused(Enum.filter([entry], &used?/1))
+    update(Enum.filter([entry], &used?/1))
   end
 
   @doc "Removes the executables whose modules are gone, or no longer run them."
-  @spec remove_unused([{String.t(), Path.t(), Path.t()}]) :: :ok
-  def remove_unused(new \\ []) do
-    manifest = Path.join(Mix.Project.manifest_path(), "gonode.etf")
-    :global.trans({manifest, self()}, fn -> update(manifest, new) end, [node()])
-    :ok
+  @spec remove_unused() :: :ok
+  def remove_unused, do: if(Enum.all?(read(), &used?/1), do: :ok, else: update([]))
+
+  # Mix compiles and checks several modules at the same time.
+  defp update(new) do
+    :global.trans({manifest(), self()}, fn -> keep_used(Enum.uniq(read() ++ new)) end, [node()])
   end
 
-  defp update(manifest, new) do
-    old = read(manifest)
-    {used, unused} = Enum.split_with(Enum.uniq(old ++ new), &used?/1)
+  defp keep_used(entries) do
+    {used, unused} = Enum.split_with(entries, &used?/1)
 
     for {name, _file, _dir} <- unused,
         not List.keymember?(used, name, 0),
         do: File.rm(Path.join(Mix.Project.compile_path(), name))
 
-    if used != old do
-      File.mkdir_p!(Path.dirname(manifest))
-      File.write!(manifest, :erlang.term_to_binary(used))
-    end
+    File.mkdir_p!(Mix.Project.manifest_path())
+    File.write!(manifest(), :erlang.term_to_binary(used))
   end
 
-  defp read(manifest) do
-    :erlang.binary_to_term(File.read!(manifest))
+  defp manifest, do: Path.join(Mix.Project.manifest_path(), "gonode.etf")
+
+  defp read do
+    :erlang.binary_to_term(File.read!(manifest()))
   rescue
     _missing_or_damaged -> []
   end
