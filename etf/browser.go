@@ -161,10 +161,12 @@ type jsonPart struct {
 type edit struct {
 	name  string
 	apply func(reflect.Value)
+
+	checkOthers bool // also find out whether editing an element changes the JSON of other elements
 }
 
-// A trial edits a part in a copy of the outermost value, and returns the part's scope in the JSON of that copy. If the scope
-// is unchanged, elsewhere reports whether the rest of the JSON has changed.
+// A trial edits a part in a copy of the outermost value, and returns the part's scope in the JSON of that copy. elsewhere
+// reports that the edit changes only JSON outside of a collection, or that it changes the rows of other elements.
 type trial func(edit) (scope any, elsewhere bool)
 
 // memoized returns a trial that makes each edit only once.
@@ -180,7 +182,7 @@ func memoized(try trial) trial {
 
 // canTry reports whether trials are meaningful. They aren't if the JSON is random, or depends on a pointer's identity.
 func (p jsonPart) canTry() bool {
-	return p.try != nil && !p.isNoticed(edit{"", func(reflect.Value) {}})
+	return p.try != nil && !p.isNoticed(edit{apply: func(reflect.Value) {}})
 }
 
 // isNoticed reports whether an edit changes the JSON.
@@ -194,7 +196,7 @@ func (p jsonPart) inner(v reflect.Value, name string, reach func(outer reflect.V
 	inner := p
 	if inner.value = v; p.try != nil {
 		inner.try = func(e edit) (any, bool) {
-			return p.try(edit{name + "/" + e.name, func(outer reflect.Value) { reach(outer, e.apply) }})
+			return p.try(edit{name + "/" + e.name, func(outer reflect.Value) { reach(outer, e.apply) }, e.checkOthers})
 		}
 	}
 	return inner
@@ -337,15 +339,20 @@ func (p jsonPart) filterMoved(term any, inObject bool) (kept any, isHidden bool)
 	if !p.canTry() {
 		return nil, false
 	}
-	change := edit{"clear", reflect.Value.SetZero}
+	change := edit{"clear", reflect.Value.SetZero, true}
 	if isEmpty(p.value) {
-		change = edit{"fill", func(v reflect.Value) { v.SetZero(); fill(v) }}
+		change = edit{"fill", func(v reflect.Value) { v.SetZero(); fill(v) }, true}
 	}
 	without, elsewhere := p.try(change)
 	m, isMap := term.(Map)
 	switch inner := p.indirect(); {
 	case reflect.DeepEqual(p.scope, without):
 		return nil, !elsewhere
+	case elsewhere && !hasFields(term): // the change may be in a total, so only the value itself is evidence
+		if !hasExtraBooleans(term, nil) && textsOf(changes(p.scope, without)).contain(term) {
+			return term, false
+		}
+		return nil, false
 	case isEmpty(p.value) && inObject: // it was omitted only because it is empty
 		return term, false
 	case !hasFields(term):
@@ -446,7 +453,7 @@ func (p jsonPart) isObfuscated() bool {
 		return false
 	}
 	textsWith := func(n int) jsonTexts {
-		scope, _ := p.try(edit{strconv.Itoa(n), func(v reflect.Value) { v.Set(reflect.ValueOf(n).Convert(v.Type())) }})
+		scope, _ := p.try(edit{name: strconv.Itoa(n), apply: func(v reflect.Value) { v.Set(reflect.ValueOf(n).Convert(v.Type())) }})
 		return textsOf(scope)
 	}
 	before, hasChanged := textsWith(first), false
@@ -481,7 +488,7 @@ func (p jsonPart) isDistinguished() bool {
 		if KeyOf(other.Interface()) == key {
 			continue
 		}
-		isTried = p.isNoticed(edit{fmt.Sprint("neighbor ", i), func(v reflect.Value) {
+		isTried = p.isNoticed(edit{name: fmt.Sprint("neighbor ", i), apply: func(v reflect.Value) {
 			if others := neighbors(v); i < len(others) {
 				v.Set(others[i])
 			}

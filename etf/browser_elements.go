@@ -159,6 +159,13 @@ func (p jsonPart) filterElements(term any, paths ...[]any) (any, bool) {
 		if slices.EqualFunc(edited, tables, jsonTable.hasSameRows) {
 			return tables, elsewhere || !reflect.DeepEqual(shown, p.scope) // sorting by a field doesn't show it
 		}
+		for _, spared := range []int{0, len(values) - 1} {
+			if e.checkOthers && !elsewhere && len(values) > 1 {
+				shown, _ := p.allButOne(spared == 0).try(edit{name: e.name, apply: e.apply})
+				others := tablesIn(shown) // empty if MarshalJSON rejects the edit
+				elsewhere = len(others[0]) > 0 && !reflect.DeepEqual(scopeOf(spared, others), scopeOf(spared, tables))
+			}
+		}
 		return edited, elsewhere
 	})
 	list := make(List, len(values))
@@ -185,6 +192,24 @@ func (p jsonPart) filterElements(term any, paths ...[]any) (any, bool) {
 		return terms, true
 	}
 	return list, true
+}
+
+// allButOne returns the jsonPart for the elements of a collection, except for the first or the last one.
+func (p jsonPart) allButOne(first bool) jsonPart {
+	return p.inner(reflect.Value{}, fmt.Sprint("[] but ", first), func(v reflect.Value, apply func(reflect.Value)) {
+		original, i := reflect.ValueOf(v.Interface()), v.Len()-1
+		if first {
+			i = min(i, 0)
+		}
+		switch editElements(v, apply); {
+		case i < 0:
+		case v.Kind() == reflect.Map:
+			key := sortedKeys(v)[i]
+			v.SetMapIndex(key, original.MapIndex(key))
+		default:
+			v.Index(i).Set(original.Index(i))
+		}
+	})
 }
 
 // editElements applies an edit to the elements of a collection, or to the value in a pointer or an interface. It edits

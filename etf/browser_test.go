@@ -366,6 +366,17 @@ func TestForJSONKeepsMovedFieldsOfElements(t *testing.T) {
 				}
 				return l.public()
 			})), "[" + a + `, %{sku: "cap"}]`},
+			"totals of hidden fields": {under(key, []orderLine{mug, {"cap", 7, 1, false, false}}, func(lines []orderLine) any {
+				most, anyFraud := 0, false
+				for _, l := range lines {
+					most, anyFraud = max(most, l.Stock+10), anyFraud || l.Fraud
+				}
+				return showEach(func(l orderLine) any { return []any{l.public(), most, anyFraud} })(lines)
+			}), "[" + a + ", " + b + "]"},
+			"sorted by a renamed field": {under(key, lines, sorted(func(a, b orderLine) int { return b.Count - a.Count })), "[" + b + ", " + a + "]"},
+			"zero is invalid": {under(key, []struct{ Level urgency }{{1}, {2}}, showEach(func(l struct{ Level urgency }) any {
+				return map[string]any{"priority": l.Level}
+			})), "[%{level: 1}, %{level: 2}]"},
 			"reformatted": {under(key, lines, showEach(func(l orderLine) any {
 				return map[string]any{"count": float64(l.Count) / 100, "left": (time.Duration(l.Stock) * time.Second).String()}
 			})), "[%{count: 0.02, stock: 2}, %{count: 0.07, stock: 2}]"},

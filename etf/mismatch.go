@@ -89,7 +89,7 @@ func erlangRemedy(term any, t reflect.Type) string {
 	switch {
 	case t == timeType:
 		return "; send {{Y, M, D}, {H, M, S}}, or text as from calendar:system_time_to_rfc3339/2"
-	case t == durationType:
+	case t == durationType && (term == any(Atom("infinity")) || tuple != nil):
 		return "; send a number of milliseconds"
 	case isText && t.Kind() == reflect.Slice && isBytes(t) && !planOf(t).uses(asText):
 		return "; send unicode:characters_to_binary(Text)"
