@@ -359,9 +359,9 @@ func TestElixirAppCopesWithMisbehavingGoProgram(t *testing.T) {
 				}
 				p.edit("native/traps/main.go", `"pid": os.Getpid}`, `"pid": os.Getpid, "ppid": os.Getppid}`) // makes Traps.Other outdated
 				p.run(fmt.Sprintf("RESTARTS=%d %s test %s", restarts(), e.mix(), flags))
-				if e == usualElixir { // other versions may not run any of gonode's code once the last module is gone
+				if e.isSupported() { // the executable is removed once the files no longer run the program
 					const executable = "_build/test/lib/traps/ebin/traps"
-					p.run("test -x " + executable + " && rm -r lib/* && MIX_ENV=test mix compile && test ! -e " + executable)
+					p.run("test -x " + executable + " && truncate -s 0 lib/*/*.ex && MIX_ENV=test mix compile && test ! -e " + executable)
 				}
 			})
 		}

@@ -58,7 +58,6 @@ defmodule Gonode.Build do
   """
   @spec recompile?(t() | map()) :: boolean()
   def recompile?(%{client: client, state: _} = build) do
-    # Elixir 1.18 even asks a module whose file has just been deleted, but 1.20 doesn't.
     Executables.remove_unused()
     make_executable(client.program)
     stale? = stale?(build)

@@ -2,7 +2,8 @@ defmodule Gonode.Executables do
   @moduledoc """
   Removes the executables that no module needs any longer, so that they don't end up in releases.
 
-  Mix doesn't delete them with their modules, so a manifest lists the file of each module.
+  Mix doesn't delete them with their modules, so a manifest lists the file of each module. If the
+  last of these files is deleted, Mix may run none of this code, and only `mix clean` helps.
   """
 
   alias Gonode.Program
