@@ -92,6 +92,23 @@ func TestUnsupportedQueuedSignalIsLoggedAndSkipped(t *testing.T) {
 	})
 }
 
+func TestMonitorsAreSkippedIfPeerDoesNotSupportThem(t *testing.T) {
+	onNetwork(t, func(t *testing.T, w *network) {
+		a := w.start("a@h")
+		a.dialTime = time.Second
+		b := w.start("b@h", func(cfg *peers.Config) { cfg.Self.Flags &^= dist.FlagDistMonitorName })
+		c := a.Reach("b@h")
+		for _, kind := range []dist.Kind{dist.KindMonitor, dist.KindDemonitor} { // only the first one is queued
+			sig := a.message("b@h", "")
+			sig.Kind, sig.Ref, sig.Message = kind, reference(1), nil
+			require.NoError(t, c.Post(sig))
+			time.Sleep(2 * time.Second)
+		}
+		require.Equal(t, "a@h is up", b.takeEvents())
+		require.Zero(t, a.logged("message not sent"))
+	})
+}
+
 // call is a peers.Dependent that sends its error to a channel when the connection is lost.
 type call struct{ lost chan error }
 
