@@ -21,12 +21,15 @@ func (s *Server) cluster(found health.Cluster, members Members) health.Cluster {
 	for _, n := range found.Nodes {
 		surveyed[n.Name] = true
 	}
-	unreachable, failing := s.node.Discovery().(*engine.Engine).Outages()
+	discovery := s.node.Discovery().(*engine.Engine)
+	unreachable, failing := discovery.Outages()
 	for _, m := range members.Members {
 		// Skip former members that only the mesh source lists, because the survey already reports them if they are missing.
 		hasLeft := m.Connects > 0 && slices.Equal(m.Sources, []string{"mesh"})
 		if unreachable[m.Node] && !surveyed[m.Node] && !hasLeft {
-			found.Nodes = append(found.Nodes, health.Node{Name: m.Node, Missing: cmp.Or(m.LastError, "it has not been reached yet")})
+			found.Nodes = append(found.Nodes, health.Node{
+				Name: m.Node, Missing: cmp.Or(m.LastError, "it has not been reached yet"), Refuses: discovery.HasRefused(m.Node),
+			})
 		}
 	}
 	found.Sources = map[string]string{}

@@ -32,8 +32,11 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
+
+	"gonode/dist/handshake"
 )
 
 // An Engine connects to the nodes that its sources list, and keeps reconnecting for as long as they are
@@ -298,6 +301,14 @@ func (e *Engine) WasNamed(name string) bool {
 	defer e.mu.Unlock()
 	t := e.core.targets[name]
 	return t != nil && t.named
+}
+
+// HasRefused reports whether a handshake with the node has failed because of the cookie or TLS since it was last connected.
+func (e *Engine) HasRefused(name string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	t := e.core.targets[name]
+	return t != nil && slices.Contains([]error{handshake.ErrCookie, handshake.ErrTLS, handshake.ErrCertificate}, t.outage.mistake)
 }
 
 // Explain reports why the named node is or is not connected.

@@ -52,6 +52,7 @@ type Node struct {
 
 	Program string `json:"-"` // the main package of a Go node; empty if unknown
 	Named   bool   `json:"-"` // discovery has listed the node by name, so it isn't a shell
+	Refuses bool   `json:"-"` // the missing node is running, but has another cookie or other TLS settings
 
 	Temporary bool   `json:"guest,omitempty"`  // the node is a shell or a script
 	Ending    Ending `json:"ending,omitempty"` // empty unless it is shutting down

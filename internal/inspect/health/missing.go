@@ -35,6 +35,9 @@ func missing(v *view) (found []Problem) {
 		gone[g.Node] = g
 	}
 	for _, n := range v.Nodes {
+		if n.Refuses {
+			delete(gone, n.Name) // it is back, so it no longer matters how it left
+		}
 		if n.Missing != "" && !gone[n.Name].Unneeded {
 			why[n.Name] = sentence(n.Missing)
 		}

@@ -130,6 +130,9 @@ func TestSeverityOfMissingNodeDependsOnHowItLeft(t *testing.T) {
 	c := Cluster{Nodes: []Node{healthyNode("web1@h", shares("web1@h", "web1@h web2@h"))}}
 	c.Gone = []Gone{{Node: "web2@h", Ending: Stopped}}
 	require.Empty(t, Find(c), "it restarts")
+	refusing := Cluster{Nodes: []Node{{Name: "web2@h", Missing: "cookie mismatch", Refuses: true}}, Gone: c.Gone}
+	require.Len(t, Find(refusing), 1, "it has restarted with another cookie")
+	require.Equal(t, []string{Bad, "Cookie mismatch."}, []string{Find(refusing)[0].Level, Find(refusing)[0].Why})
 	c.Gone[0].Overdue = true
 	require.Equal(t, Warn, Find(c)[0].Level)
 	c.Gone[0].Ending = ""
