@@ -60,6 +60,7 @@ func waitingServices(all map[string]node.CallStats) []contract.Calls {
 				finished += int64(n)
 			}
 			s.Finished += finished
+			s.Canceled += int64(stats.Results["canceled"])
 			if mean := stats.Time.Milliseconds() / max(finished, 1); isFunction && mean >= s.Mean {
 				s.Slowest, s.Mean = function, mean
 			}

@@ -33,8 +33,9 @@ type Calls struct {
 	Running  int64  `json:"running"`
 	Waiting  int64  `json:"waiting"`
 	Finished int64  `json:"finished"`
-	Slowest  string `json:"slowest,omitempty"` // the function whose calls take the longest, if the service has several
-	Mean     int64  `json:"mean,omitempty"`    // that function's mean duration, in milliseconds
+	Canceled int64  `json:"canceled,omitempty"` // the finished calls whose callers had given up
+	Slowest  string `json:"slowest,omitempty"`  // the function whose calls take the longest, if the service has several
+	Mean     int64  `json:"mean,omitempty"`     // that function's mean duration, in milliseconds
 }
 
 // Top holds a node's statistics and its busiest processes.

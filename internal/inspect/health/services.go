@@ -34,7 +34,7 @@ func services(v *view, n *Node) []Problem {
 		if !known || elapsed < time.Second {
 			continue
 		}
-		finished := s.Finished - before.Finished
+		finished := (s.Finished - s.Canceled) - (before.Finished - before.Canceled) // a caller that gives up isn't progress
 		if finished > 0 && elapsed*time.Duration(s.Waiting)/time.Duration(finished) < callTimeout {
 			continue
 		}
@@ -47,6 +47,9 @@ func services(v *view, n *Node) []Problem {
 // the service's counters.
 func (n *Node) firstWaiting(service string) (at time.Time, first contract.Calls, known bool) {
 	for _, p := range slices.Backward(n.Pulses) {
+		if p.Silent {
+			continue
+		}
 		i := slices.IndexFunc(p.Services, func(s contract.Calls) bool { return s.Name == service && s.Waiting >= manyCalls })
 		if i < 0 {
 			break

@@ -13,16 +13,19 @@ func TestStuckAndSlowServicesAreReported(t *testing.T) {
 		name     string
 		waiting  int64
 		finished int64 // per second
+		canceled int64 // the part of finished whose callers have given up
 		want     string
 	}{
-		{"it hangs", 499, 0, "The service is stuck: 1 call is running, and none has finished recently. Its slowest function is sum, for which callers wait 2s on average."},
-		{"too slow", 499, 50, "Calls arrive faster than the service can handle them, so callers time out while they wait. Its slowest function is sum, for which callers wait 2s on average."},
-		{"busy", 499, 500, ""},
-		{"a few wait", 9, 0, ""},
+		{"it hangs", 499, 0, 0, "The service is stuck: 1 call is running, and none has finished recently. Its slowest function is sum, for which callers wait 2s on average."},
+		{"too slow", 499, 50, 0, "Calls arrive faster than the service can handle them, so callers time out while they wait. Its slowest function is sum, for which callers wait 2s on average."},
+		{"busy", 499, 500, 0, ""},
+		{"it hangs, and callers retry", 499, 500, 500, "The service is stuck: 1 call is running, and none has finished recently. Its slowest function is sum, for which callers wait 2s on average."},
+		{"a few wait", 9, 0, 0, ""},
 	} {
 		n := healthyNode("prices@h", eachPulse(func(i int, p *Pulse) {
 			p.Services = []contract.Calls{{
-				Name: "prices", Running: 1, Waiting: tt.waiting, Finished: int64(i) * tt.finished, Slowest: "sum", Mean: 2000,
+				Name: "prices", Running: 1, Waiting: tt.waiting, Finished: int64(i) * tt.finished, Canceled: int64(i) * tt.canceled,
+				Slowest: "sum", Mean: 2000,
 			}}
 		}))
 		n.Foreign = true
@@ -31,8 +34,11 @@ func TestStuckAndSlowServicesAreReported(t *testing.T) {
 			require.Empty(t, found, tt.name)
 			continue
 		}
+		require.Len(t, found, 1, tt.name)
 		require.Equal(t, "Service prices on prices has 499 calls waiting", found[0].Text, tt.name)
 		require.Equal(t, tt.want, found[0].Why)
+		n.Pulses = append(n.Pulses, Pulse{At: now, Silent: true})
+		require.Equal(t, found, Find(Cluster{Nodes: []Node{n}}), "a missed pulse doesn't solve the problem")
 	}
 	once := healthyNode("a@h", eachPulse(func(_ int, p *Pulse) { p.Services = []contract.Calls{{Name: "x", Waiting: 99}} }))
 	once.Pulses = once.Pulses[:1]
