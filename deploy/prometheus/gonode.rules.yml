@@ -139,6 +139,7 @@ groups:
         expr: >-
           max by (cluster, kind) (
             gonode_node_problems{level="warn"}
+              unless (gonode_node_problems{kind=~"waiting|errors"} and on (cluster) gonode:reported{kind="service"})
             or gonode_problems{kind!="discovery"} > 0 unless on (cluster, instance, kind) gonode_node_problems)
         for: 5m
         labels:
@@ -281,13 +282,16 @@ groups:
           summary: "An event subscriber of {{ $labels.instance }} is too slow"
           description: "It has missed events, but still receives the latest state of each node."
 
+      # A result is also incomplete if nodes have left, but that isn't reported as a problem.
       - alert: GonodeDiscoveryFails
-        expr: count by (cluster, source) (gonode_discovery_up{source!="mesh"} == 0) # a node without members has no peers to query
-        for: 5m
+        expr: >-
+          count by (cluster, source) (
+            gonode_discovery_up{source!="mesh"} == 0 unless on (cluster, instance) gonode_problems{kind="discovery"} == 0)
+        for: 4m
         labels:
           severity: warning
         annotations:
-          summary: "Discovery with {{ $labels.source }} fails on {{ $value }} Go nodes"
+          summary: "Discovery with {{ $labels.source }} fails on {{ $value }} of the Go nodes"
           description: "Known nodes are kept, but new ones aren't found."
 
       - alert: GonodeClusterApart
