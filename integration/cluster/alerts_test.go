@@ -1,9 +1,7 @@
 package cluster
 
 import (
-	"encoding/json"
 	"maps"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -154,8 +152,15 @@ func alertStories() map[string]alertStory {
 			},
 			alerts: []string{`{alertname="GonodeDiscoveryFails",source="dns"}`}, by: "10m",
 		},
+		"the last listed node has left": {
+			series: map[string]string{
+				`gonode_discovery_up{instance="%",source="dns"}`: except,
+				`gonode_problems{instance="%",kind="discovery"}`: "0x120",
+			},
+		},
 		"callers time out": {
 			series: map[string]string{
+				`gonode_node_problems{instance="%",node="web",kind="waiting",level="warn"}`:                during,
 				`gonode_node_problems{instance="%",node="go1",service="stock",kind="service",level="bad"}`: during,
 				`gonode_node_problems{instance="%",node="go2",service="stock",kind="service",level="bad"}`: during,
 				`gonode_node_problems{instance="%",node="shop",kind="errors",level="bad"}`:                 during,
@@ -218,10 +223,8 @@ func TestAlertsFireOncePerCause(t *testing.T) {
 	t.Parallel()
 	for name, story := range alertStories() {
 		t.Run(name, func(t *testing.T) {
-			text, err := json.Marshal(object{"rule_files": []string{rulesFile(t)}, "evaluation_interval": "15s", "tests": []object{story.test()}})
-			require.NoError(t, err)
 			file := filepath.Join(t.TempDir(), "test.yml")
-			require.NoError(t, os.WriteFile(file, text, 0o600))
+			writeJSON(t, file, object{"rule_files": []string{rulesFile(t)}, "evaluation_interval": "15s", "tests": []object{story.test()}})
 			out, err := exec.Command(prometheusProgram(t, "promtool"), "test", "rules", file).CombinedOutput()
 			require.NoError(t, err, "%s", out)
 		})

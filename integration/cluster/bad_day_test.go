@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"slices"
@@ -17,40 +18,85 @@ import (
 	"gonode/integration/beam"
 	"gonode/integration/harness"
 	"gonode/integration/needs"
+	"gonode/internal/format/eventjson"
 	"gonode/internal/testkit/dnstest"
+	"gonode/node"
 )
 
-// TestBadDayLogsOneWarningPerCause is the counterpart of TestNormalOperationLogsNoWarning. The scripts in
-// strategy/engine/testdata check the same rules in simulated time.
-func TestBadDayLogsOneWarningPerCause(t *testing.T) {
+// TestBadDayReportsEachCauseOnce is the counterpart of TestNormalDayReportsNothing. It checks the log, the problem events
+// and the alerts of Prometheus. Each outage has a cluster of its own, so that they can all wait at the same time. The scripts
+// in strategy/engine/testdata check the rules for the log in simulated time.
+func TestBadDayReportsEachCauseOnce(t *testing.T) {
 	needs.Minutes(t)
+	needs.Erlang(t)
 	t.Parallel()
-	for name, setUp := range map[string]func(*badDay){
+	prom := startPrometheus(t, "10s")
+	tests := map[string]func(*testing.T){
+		"callers time out": func(t *testing.T) {
+			harness.OneReleaseAlone(t, func(t *testing.T, c *harness.Cluster) { callersTimeOut(t, c, prom) })
+		},
+	}
+	for source, setUp := range map[string]func(*badDay){
 		"gossip": (*badDay).useGossip, "dns": (*badDay).useDNS, "postgres": (*badDay).usePostgres,
 	} {
-		t.Run(name, func(t *testing.T) {
-			harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
-				d := &badDay{t: t, cluster: c, hosts: newHosts(t, 3), list: func(...int) {}}
-				setUp(d)
-				d.run()
-			})
-		})
+		for name, outage := range map[string]func(*badDay){
+			"member hangs": (*badDay).memberHangs, "cut off": (*badDay).cutOff, "wrong cookie": (*badDay).wrongCookie,
+			"too few members": (*badDay).tooFewMembers, "source restarts": (*badDay).sourceRestarts, "source fails": (*badDay).sourceFails,
+		} {
+			tests[source+" "+name] = func(t *testing.T) {
+				harness.OneReleaseAlone(t, func(t *testing.T, c *harness.Cluster) {
+					d := &badDay{t: t, cluster: c, hosts: newHosts(t, 3), prom: prom, pager: newPager(t), list: func(...int) {}}
+					setUp(d)
+					d.run(outage)
+				})
+			}
+		}
 	}
+	sideBySide(t, tests)
+	prom.checkDashboard(t)
 }
 
-// badDay watches the log of the node on host 1, while faults affect it and the members on hosts 2 and 3.
+// callersTimeOut blocks a service while Erlang processes keep calling it.
+func callersTimeOut(t *testing.T, c *harness.Cluster, prom *prometheus) {
+	stock, shop := scrapedNode(c, prom, "stock"), c.Beam("shop")
+	repaired, repair := context.WithCancel(t.Context())
+	defer repair()
+	require.NoError(t, node.Serve(stock, "stock", func(context.Context, int) (int, error) {
+		<-repaired.Done()
+		return 0, nil
+	}, node.Workers(1)))
+	harness.Connect(t, stock, shop)
+	pager := newPager(t)
+	c.Gonode("run --name pager@127.0.0.1 --strategy local-epmd --http unix:" + httpSocket(c, "pager") + pager.flag())
+	prom.scrape(c, "pager")
+
+	harness.Eval(t, shop, "20", `length([spawn(fun Call() -> catch gen_server:call({stock, 'stock@127.0.0.1'}, 1), timer:sleep(250), Call() end)
+		|| _ <- lists:seq(1, 20), timer:sleep(250) =:= ok])`)
+	const alert = "GonodeServiceProblem: Callers give up waiting for service stock on stock@127.0.0.1"
+	prom.fires(t, alert)
+	repair()
+	prom.clears(t, alert)
+	pager.check(t, "service stock@127.0.0.1", "waiting shop@127.0.0.1") // the callers' node has a problem of its own
+}
+
+// badDay watches the log and the events of the node on host 1, while a fault affects it or the members on hosts 2 and 3.
+// Prometheus scrapes all three.
 type badDay struct {
 	t       *testing.T
 	cluster *harness.Cluster
 	hosts   *hosts
+	prom    *prometheus
+	pager   pager
 
 	flags, memberFlags        string
 	list                      func(hosts ...int) // tells the source which members are running
 	breakSource, repairSource func()
 	sourceError               string // a pattern for the error of the broken source
+	keepsLastMembers          bool   // the node doesn't trust the source when it lists nobody
 
-	node   *harness.Program
-	warned int // the number of warnings that have been checked
+	nodes            map[int]*harness.Program // by host
+	warned           int                      // the number of warnings that have been checked
+	problems, alerts []string                 // what the outage must cause; see pages
 }
 
 func (d *badDay) useGossip() {
@@ -78,7 +124,7 @@ func (d *badDay) useDNS() {
 		server.Handle(func(question, reply *dns.Msg, _ bool) *dns.Msg { return reply.SetRcode(question, dns.RcodeRefused) })
 	}
 	d.repairSource = func() { server.Handle(nil) }
-	d.sourceError = `shop\.test`
+	d.sourceError, d.keepsLastMembers = `shop\.test`, true
 }
 
 func (d *badDay) usePostgres() {
@@ -90,72 +136,114 @@ func (d *badDay) usePostgres() {
 	d.sourceError = "PGSQL"
 }
 
-func (d *badDay) run() {
-	signal := func(p *harness.Program, s syscall.Signal) { require.NoError(d.t, p.Cmd.Process.Signal(s)) }
-	up := func(i int) string { return `msg="node up" peer=` + d.name(i) }
-	timeout := func(i int) string {
-		return `"node stopped responding" .*peer=` + d.name(i) + " reason=net_tick_timeout"
-	}
-	const tooFew, enough = `"cluster has too few members" members=0 min_members=1`, "cluster has enough members again"
-
+func (d *badDay) run(outage func(*badDay)) {
+	d.nodes = map[int]*harness.Program{}
 	d.list(2, 3)
-	a, b := d.start(2, d.memberFlags), d.start(3, d.memberFlags)
-	d.node = d.start(1, d.flags+" --min-members 1")
-	defer d.t.Log(&d.node.Stderr)
-	harness.Eventually(d.t, "both members are up", func() bool { return strings.Count(d.node.Stderr.String(), "node up") >= 2 })
+	d.start(2, d.memberFlags)
+	d.start(3, d.memberFlags)
+	d.start(1, d.flags+" --min-members 1"+d.pager.flag())
+	d.prom.sees(d.t, fmt.Sprintf("count(gonode_node_memory_bytes{cluster=%q}) == 6", d.t.Name())) // each has queried the others
 
-	d.t.Log("a member hangs")
-	signal(a, syscall.SIGSTOP)
-	d.expect(timeout(2))
-	d.repair(func() { signal(a, syscall.SIGCONT) }, up(2))
+	outage(d)
 
-	d.t.Log("the node is cut off")
+	d.expect()
+	d.prom.clears(d.t, d.alerts...)
+	d.stop(1)
+	require.Empty(d.t, warnings(d.nodes[1])[d.warned:])
+	d.pager.check(d.t, d.problems...)
+}
+
+const tooFew, enough = `"cluster has too few members" members=0 min_members=1`, "cluster has enough members again"
+
+func (d *badDay) memberHangs() {
+	require.NoError(d.t, d.nodes[2].Cmd.Process.Signal(syscall.SIGSTOP))
+	d.expect(d.timeout(2))
+	d.pages([]string{"missing " + d.name(2)}, d.missing(2))
+	d.repair(func() { require.NoError(d.t, d.nodes[2].Cmd.Process.Signal(syscall.SIGCONT)) }, d.up(2))
+}
+
+func (d *badDay) cutOff() {
 	d.hosts.unplug(1)
-	d.expect(timeout(2), timeout(3), tooFew)
-	d.repair(func() { d.hosts.plug(1) }, up(2), up(3), enough)
+	d.expect(d.timeout(2), d.timeout(3), tooFew)
+	d.pages([]string{"missing " + d.name(2), "missing " + d.name(3)}, d.missing(1))
+	d.repair(func() { d.hosts.plug(1) }, d.up(2), d.up(3), enough)
+}
 
-	d.t.Log("a member has the wrong cookie")
-	a.Stop(syscall.SIGTERM)
-	a = d.start(2, d.memberFlags+" --cookie wrong")
+func (d *badDay) wrongCookie() {
+	d.stop(2)
+	d.start(2, d.memberFlags+" --cookie wrong")
 	d.expect("peer=" + d.name(2) + " .*cookie")
-	a.Stop(syscall.SIGTERM)
-	d.repair(func() { a = d.start(2, d.memberFlags) }, up(2))
+	d.pages([]string{"missing " + d.name(2)}, d.missing(2), "GonodeWrongCookie:")
+	d.stop(2)
+	d.repair(func() { d.start(2, d.memberFlags) }, d.up(2))
+}
 
-	d.t.Log("too few members")
-	a.Stop(syscall.SIGTERM)
-	b.Stop(syscall.SIGTERM)
+// tooFewMembers causes no problem event, because members that have stopped cleanly have ten minutes to return.
+func (d *badDay) tooFewMembers() {
+	d.stop(2)
+	d.stop(3)
 	d.list()
 	d.expect(tooFew)
-	d.repair(func() { d.start(2, d.memberFlags); d.list(2) }, up(2), enough)
+	if d.keepsLastMembers {
+		d.pages(nil, "GonodeAlone: Cut off from all other nodes: host1")
+	} else {
+		d.pages(nil, "GonodeNotReady: Not ready: host1")
+	}
+	d.repair(func() { d.start(2, d.memberFlags); d.list(2) }, d.up(2), enough)
+}
 
-	d.t.Log("the source restarts, and then stays down")
+// sourceRestarts is too short to be reported.
+func (d *badDay) sourceRestarts() {
 	d.breakSource()
 	time.Sleep(8 * time.Second)
 	d.repairSource()
-	d.expect()
+}
+
+func (d *badDay) sourceFails() {
 	d.breakSource()
 	d.expect(`"discovery failed.*` + d.sourceError)
+	d.pages([]string{"discovery"}, "GonodeDiscoveryFails:")
 	d.repair(d.repairSource, "discovery recovered")
-
-	d.t.Log("everything has recovered")
-	d.expect()
-	d.node.Stop(syscall.SIGTERM)
-	require.Empty(d.t, warnings(d.node)[d.warned:])
 }
 
 func (d *badDay) name(host int) string { return "shop@" + d.hosts.address(host) }
 
-func (d *badDay) start(host int, flags string) *harness.Program {
-	return d.cluster.Shell(fmt.Sprintf("exec ip netns exec %s gonode run --name %s --epmd embedded --tick-time 12s %s",
-		d.hosts.name(host), d.name(host), flags))
+func (d *badDay) up(host int) string { return `msg="node up" peer=` + d.name(host) }
+
+func (d *badDay) timeout(host int) string {
+	return `"node stopped responding" .*peer=` + d.name(host) + " reason=net_tick_timeout"
+}
+
+func (d *badDay) missing(host int) string {
+	return "GonodeNodeProblem: " + d.name(host) + " has a problem: missing"
+}
+
+func (d *badDay) start(host int, flags string) {
+	instance := fmt.Sprint("host", host)
+	d.nodes[host] = d.cluster.Shell(fmt.Sprintf("exec ip netns exec %s gonode run --name %s --epmd embedded --tick-time 12s --http unix:%s %s",
+		d.hosts.name(host), d.name(host), httpSocket(d.cluster, instance), flags))
+	d.prom.scrape(d.cluster, instance)
+}
+
+func (d *badDay) stop(host int) {
+	d.nodes[host].Stop(syscall.SIGTERM)
+	d.prom.forget(d.cluster, fmt.Sprint("host", host))
+}
+
+// pages waits for problem events and alerts. At the end, run checks that there were no others, and that all have ended.
+func (d *badDay) pages(problems []string, alerts ...string) {
+	d.t.Helper()
+	d.problems, d.alerts = problems, alerts
+	d.pager.await(d.t, eventjson.Problem, len(problems))
+	d.prom.fires(d.t, alerts...)
 }
 
 // expect checks that the new warnings are one for each pattern. It waits longer than any warning is delayed.
 func (d *badDay) expect(patterns ...string) {
 	d.t.Helper()
 	time.Sleep(75 * time.Second)
-	harness.Eventually(d.t, "the node has warned", func() bool { return len(warnings(d.node)) >= d.warned+len(patterns) })
-	got := warnings(d.node)[d.warned:]
+	harness.Eventually(d.t, "the node has warned", func() bool { return len(warnings(d.nodes[1])) >= d.warned+len(patterns) })
+	got := warnings(d.nodes[1])[d.warned:]
 	require.Len(d.t, got, len(patterns))
 	for _, pattern := range patterns {
 		require.True(d.t, slices.ContainsFunc(got, regexp.MustCompile(pattern).MatchString), "%s is not in %q", pattern, got)
@@ -166,9 +254,9 @@ func (d *badDay) expect(patterns ...string) {
 // repair calls f, and waits until the node has logged the given texts.
 func (d *badDay) repair(f func(), texts ...string) {
 	d.t.Helper()
-	before := len(d.node.Stderr.String())
+	before := len(d.nodes[1].Stderr.String())
 	f()
 	for _, text := range texts {
-		harness.Eventually(d.t, "the node logs "+text, func() bool { return strings.Contains(d.node.Stderr.String()[before:], text) })
+		harness.Eventually(d.t, "the node logs "+text, func() bool { return strings.Contains(d.nodes[1].Stderr.String()[before:], text) })
 	}
 }

@@ -8,23 +8,32 @@ import (
 	"syscall"
 	"testing"
 
+	"ergo.services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
 	"gonode/integration/beam"
 	"gonode/integration/harness"
 	"gonode/integration/needs"
 	"gonode/internal/testkit/dnstest"
+	"gonode/internal/testkit/freeport"
 )
 
-// TestNormalOperationLogsNoWarning starts, restarts and stops Erlang nodes while Go nodes with different strategies
-// are running. Only the Go node that still lists a stopped node may log a warning.
-func TestNormalOperationLogsNoWarning(t *testing.T) {
+// TestNormalDayReportsNothing starts, restarts, replaces and stops nodes while Go nodes with different strategies are running.
+// They must log no warning and report no problem, except for the one that still lists a stopped node. In `make test-all`,
+// Prometheus scrapes them, and no alert may fire.
+func TestNormalDayReportsNothing(t *testing.T) {
 	needs.Long(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		var prom *prometheus
+		if needs.Asked("minutes") {
+			prom = startPrometheus(t, "2s")
+			sendLateMessage(harness.NewCluster(t, c.Release), prom)
+		}
+		pager := newPager(t)
 		dns := dnstest.Start(t)
 		port := freeUDPPort(t)
 		var quiet []*harness.Program
-		for _, d := range []discoveryScenario{
+		for i, d := range []discoveryScenario{
 			{flags: "--strategy local-epmd -O interval=200ms"},
 			{flags: "--strategy local-epmd -O interval=200ms --form"},
 			{
@@ -39,21 +48,43 @@ func TestNormalOperationLogsNoWarning(t *testing.T) {
 				emptied: func() { dns.Set(t) },
 			},
 		} {
-			quiet = append(quiet, d.run(harness.NewCluster(t, c.Release)))
+			own, instance := harness.NewCluster(t, c.Release), fmt.Sprint("go", i)
+			d.flags += pager.flag()
+			if prom != nil {
+				prom.scrape(own, instance)
+			}
+			quiet = append(quiet, d.run(own, instance))
 		}
 
 		// Run this scenario last. By the time it logs its warning, the other Go nodes would have logged theirs.
-		listing := discoveryScenario{flags: "--strategy epmd --hosts shop2@127.0.0.1", connect: true}.run(c)
+		listing := discoveryScenario{flags: "--strategy epmd --hosts shop2@127.0.0.1", connect: true}.run(c, "listing")
 		harness.Eventually(t, "the node that stays listed causes a warning", func() bool { return warnings(listing) != nil })
+		listing.Stop(syscall.SIGTERM)
+		if prom != nil {
+			prom.sees(t, `count(gonode_ready) == 5`)
+			prom.clears(t)
+		}
 		for _, p := range quiet {
 			p.Stop(syscall.SIGTERM)
 			t.Logf("%s\n%s", p.Cmd.Args[2], &p.Stderr)
 			require.Empty(t, warnings(p))
 		}
-		listing.Stop(syscall.SIGTERM)
+		pager.check(t)
 		require.Len(t, warnings(listing), 1)
 		require.Contains(t, warnings(listing)[0], `msg="can't connect to node" node=shop2@127.0.0.1 peer=shop2@127.0.0.1`)
 	})
+}
+
+// sendLateMessage sends a message to a node that has left cleanly.
+func sendLateMessage(c *harness.Cluster, prom *prometheus) {
+	t := c.T
+	sender, mail := scrapedNode(c, prom, "sender"), c.Beam("mail")
+	harness.Connect(t, sender, mail, c.Beam("web"))
+	prom.sees(t, `gonode_node_blocked_processes{node="mail@127.0.0.1"}`)
+	require.NoError(t, mail.Leave(harness.Context(t)))
+	prom.sees(t, `sum(gonode_connections{instance="sender"}) == 1`)
+	require.NoError(t, sender.Send(harness.Context(t), gen.ProcessID{Name: "mailer", Node: gen.Atom(mail.Name())}, "late"))
+	prom.sees(t, `increase(gonode_lost_messages_total[1m]) > 0`)
 }
 
 // discoveryScenario describes how a Go node finds the Erlang nodes.
@@ -64,11 +95,23 @@ type discoveryScenario struct {
 	emptied func()           // optional: called after the last node has stopped
 }
 
-// run starts a Go node, and then starts, restarts and stops two Erlang nodes. The Go node keeps running.
-func (d discoveryScenario) run(c *harness.Cluster) *harness.Program {
+// run starts a Go node, and then starts, restarts and stops two Erlang nodes. In between, it replaces and restarts another Go
+// node, and probes the first one's port. The first Go node keeps running, and serves HTTP under the given instance name.
+func (d discoveryScenario) run(c *harness.Cluster, instance string) *harness.Program {
 	t := c.T
-	p := c.Gonode("run --name go@127.0.0.1 " + d.flags)
-	harness.Eventually(t, "the Go node has started", func() bool { return strings.Contains(p.Stderr.String(), "node started") })
+	address, socket := fmt.Sprintf("127.0.0.1:%d", freeport.Get()), httpSocket(c, instance)
+	p := c.Gonode(fmt.Sprintf("run --name go@127.0.0.1 --listen %s --http unix:%s %s", address, socket, d.flags))
+	harness.Eventually(t, "the Go node has started", func() bool { return strings.Contains(p.Stderr.String(), "HTTP server started") })
+	metrics := c.Operator(socket).Metrics
+	isChecked := func(name string) bool { return metrics()[`gonode_node_processes{node="`+name+`@127.0.0.1"}`] > 0 }
+	deploy := func(name string) (stop func()) {
+		api := c.Gonode("run --name " + name + "@127.0.0.1 --strategy epmd --hosts go@127.0.0.1")
+		harness.Eventually(t, "the health checks have found "+name, func() bool { return isChecked(name) })
+		return func() {
+			api.Stop(syscall.SIGTERM)
+			harness.Eventually(t, "the health checks have lost "+name, func() bool { return !isChecked(name) })
+		}
+	}
 	start := func(name string) *beam.Node {
 		b := c.Beam(name)
 		if d.started != nil {
@@ -84,17 +127,28 @@ func (d discoveryScenario) run(c *harness.Cluster) *harness.Program {
 		require.NoError(t, b.Leave(harness.Context(t)))
 		p.Prints("down " + b.Name())
 	}
+	stopOld := deploy("api1")
 	one, two := start("shop1"), start("shop2")
+	stopNew := deploy("api2")
 	stop(one)
 	one = start("shop1")
+	stopOld()
 	stop(two)
 	two = start("shop2")
+	stopNew()
+	stopNew = deploy("api2")
 
+	for range 10 {
+		probe, err := net.Dial("tcp", address)
+		require.NoError(t, err)
+		require.NoError(t, probe.Close())
+	}
 	shell := c.Beam("remsh", harness.Hidden)
 	harness.EvalWithin(t, shell, "[true,true]", "[net_kernel:connect_node(N) || N <- ['shop1@127.0.0.1', 'go@127.0.0.1']]")
 	shell.Halt()
 
 	stop(one)
+	stopNew()
 	stop(two)
 	if d.emptied != nil {
 		d.emptied()

@@ -1,12 +1,10 @@
 package cluster
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -48,33 +46,28 @@ func prometheusProgram(t *testing.T, name string) string {
 // prometheus is a Prometheus server with the shipped rules. It scrapes the Unix sockets of Go nodes through a proxy, so it
 // reaches nodes on any host. The targets of each test have its name in the label cluster.
 type prometheus struct {
-	address string
-	client  http.Client
-
-	mu      sync.Mutex
-	targets map[string]object // the labels of each socket
+	address, proxy string
+	dir            string // has a JSON file for each target
+	client         http.Client
 }
 
 // startPrometheus starts a server that scrapes its targets and evaluates the rules at the given interval.
 func startPrometheus(t *testing.T, interval string) *prometheus {
 	needs.Prometheus(t)
-	p := &prometheus{address: fmt.Sprintf("127.0.0.1:%d", freeport.Get()), targets: map[string]object{}}
-	p.client.Transport = &http.Transport{DisableKeepAlives: true}
-	proxy := httptest.NewServer(p)
+	proxy := httptest.NewServer(http.HandlerFunc(forwardToSocket))
 	t.Cleanup(proxy.Close)
-	config, err := json.Marshal(object{
-		"global":     object{"scrape_interval": interval, "evaluation_interval": interval},
-		"rule_files": []string{rulesFile(t)},
-		"scrape_configs": []object{
-			{"job_name": "gonode", "http_sd_configs": []object{{"url": proxy.URL + "/targets", "refresh_interval": "1s"}}},
-		},
+	p := &prometheus{address: fmt.Sprintf("127.0.0.1:%d", freeport.Get()), proxy: proxy.Listener.Addr().String(), dir: t.TempDir()}
+	p.client.Transport = &http.Transport{DisableKeepAlives: true}
+	config := filepath.Join(p.dir, "config.yml")
+	writeJSON(t, config, object{
+		"global":         object{"scrape_interval": interval, "evaluation_interval": interval},
+		"rule_files":     []string{rulesFile(t)},
+		"scrape_configs": []object{{"job_name": "gonode", "file_sd_configs": []object{{"files": []string{"*.json"}}}}},
 	})
-	require.NoError(t, err)
-	cmd := exec.CommandContext(t.Context(), prometheusProgram(t, "prometheus"), "--config.file=config.yml",
-		"--storage.tsdb.path=data", "--web.listen-address="+p.address, "--log.level=warn")
-	cmd.Dir, cmd.Stderr = t.TempDir(), t.Output()
+	cmd := exec.CommandContext(t.Context(), prometheusProgram(t, "prometheus"), "--config.file="+config,
+		"--storage.tsdb.path="+t.TempDir(), "--web.listen-address="+p.address, "--log.level=warn")
+	cmd.Dir, cmd.Stderr = p.dir, t.Output()
 	harness.KillWithChildren(cmd)
-	require.NoError(t, os.WriteFile(filepath.Join(cmd.Dir, "config.yml"), config, 0o600))
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() })
 	harness.Eventually(t, "Prometheus is ready", func() bool {
@@ -84,25 +77,20 @@ func startPrometheus(t *testing.T, interval string) *prometheus {
 	return p
 }
 
-// ServeHTTP lists the targets for Prometheus, and forwards its scrapes.
-func (p *prometheus) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Path == "/targets" {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		groups := []object{}
-		for _, labels := range p.targets {
-			groups = append(groups, object{"targets": []string{r.Host}, "labels": labels})
-		}
-		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(groups)
-		return
-	}
+// forwardToSocket forwards a request to the Unix socket that its parameter socket names.
+func forwardToSocket(w http.ResponseWriter, r *http.Request) {
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: "localhost"})
 	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
-	proxy.Transport = &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return (&net.Dialer{}).DialContext(ctx, "unix", r.FormValue("socket"))
-	}}
+	proxy.Transport = harness.UnixTransport(r.FormValue("socket"))
 	proxy.ServeHTTP(w, r)
+}
+
+// writeJSON replaces a file atomically.
+func writeJSON(t *testing.T, path string, value any) {
+	text, err := json.Marshal(value)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(path+".new", text, 0o600))
+	require.NoError(t, os.Rename(path+".new", path))
 }
 
 // httpSocket returns the path at which a Go node must serve HTTP to be scraped.
@@ -110,23 +98,20 @@ func httpSocket(c *harness.Cluster, instance string) string {
 	return filepath.Join(c.Sockets, instance+".http")
 }
 
-// scrape adds a target, and waits until it has been scraped. The target remains until forget is called or the test ends.
+// scrape adds a target, which remains until forget is called or the test ends.
 func (p *prometheus) scrape(c *harness.Cluster, instance string) {
-	socket := httpSocket(c, instance)
-	p.mu.Lock()
-	p.targets[socket] = object{"cluster": c.T.Name(), "instance": instance, "__param_socket": socket}
-	p.mu.Unlock()
+	labels := object{"cluster": c.T.Name(), "instance": instance, "__param_socket": httpSocket(c, instance)}
+	writeJSON(c.T, p.targetFile(c, instance), []object{{"targets": []string{p.proxy}, "labels": labels}})
 	c.T.Cleanup(func() { p.forget(c, instance) })
-	harness.Eventually(c.T, instance+" has been scraped", func() bool {
-		return len(p.query(c.T, fmt.Sprintf("up{cluster=%q,instance=%q} == 1", c.T.Name(), instance))) > 0
-	})
 }
 
 // forget removes a target, as service discovery does when a pod is deleted.
 func (p *prometheus) forget(c *harness.Cluster, instance string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	delete(p.targets, httpSocket(c, instance))
+	writeJSON(c.T, p.targetFile(c, instance), []object{})
+}
+
+func (p *prometheus) targetFile(c *harness.Cluster, instance string) string {
+	return filepath.Join(p.dir, filepath.Base(c.Sockets)+instance+".json")
 }
 
 // get calls Prometheus's API, and decodes the field data of the response.
@@ -150,6 +135,12 @@ func (p *prometheus) query(t *testing.T, expr string) []querySeries {
 	return data.Result
 }
 
+// sees waits until a query has a result.
+func (p *prometheus) sees(t *testing.T, expr string) {
+	t.Helper()
+	p.await(t, expr, func() bool { return len(p.query(t, expr)) > 0 })
+}
+
 // active returns the alerts of the test's cluster that are pending or firing, as "state name: summary".
 func (p *prometheus) active(t *testing.T) (alerts []string) {
 	t.Helper()
@@ -168,10 +159,10 @@ func (p *prometheus) active(t *testing.T) (alerts []string) {
 	return alerts
 }
 
-// await waits until ok accepts the active alerts. It allows for the timers and ranges in the rules.
-func (p *prometheus) await(t *testing.T, sentence string, ok func(active []string) bool) {
+// await waits until ok returns true. It allows for the timers and ranges in the rules.
+func (p *prometheus) await(t *testing.T, sentence string, ok func() bool) {
 	t.Helper()
-	for begin := time.Now(); !ok(p.active(t)); time.Sleep(time.Second) {
+	for begin := time.Now(); !ok(); time.Sleep(2 * time.Second) {
 		if time.Since(begin) > 5*time.Minute+harness.Patience {
 			require.FailNow(t, "never became true: "+sentence, "alerts: %q", p.active(t))
 		}
@@ -182,8 +173,8 @@ func (p *prometheus) await(t *testing.T, sentence string, ok func(active []strin
 func (p *prometheus) fires(t *testing.T, alerts ...string) {
 	t.Helper()
 	for _, alert := range alerts {
-		p.await(t, alert, func(active []string) bool {
-			return slices.ContainsFunc(active, func(a string) bool { return strings.HasPrefix(a, "firing "+alert) })
+		p.await(t, alert, func() bool {
+			return slices.ContainsFunc(p.active(t), func(a string) bool { return strings.HasPrefix(a, "firing "+alert) })
 		})
 	}
 }
@@ -191,7 +182,7 @@ func (p *prometheus) fires(t *testing.T, alerts ...string) {
 // clears waits until no alert is pending or firing, and checks that only the given ones have ever fired, each once.
 func (p *prometheus) clears(t *testing.T, alerts ...string) {
 	t.Helper()
-	p.await(t, "all alerts have cleared", func(active []string) bool { return len(active) == 0 })
+	p.await(t, "all alerts have cleared", func() bool { return len(p.active(t)) == 0 })
 	var want, got []string
 	for _, alert := range alerts {
 		name, _, _ := strings.Cut(alert, ":")

@@ -28,12 +28,7 @@ func (c *Cluster) RunWithHTTP() *Operator {
 	c.T.Helper()
 	socket := filepath.Join(c.Sockets, "http")
 	c.Gonode("run --name go@127.0.0.1 --strategy epmd --hosts a@127.0.0.1 --ping-interval 50ms --http unix:" + socket)
-	o := &Operator{c.T, &http.Client{Transport: &http.Transport{
-		DisableKeepAlives: true,
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, "unix", socket)
-		},
-	}}}
+	o := c.Operator(socket)
 	Eventually(c.T, "gonode answers that it is ready", func() bool {
 		resp, err := o.client.Get("http://localhost/readyz")
 		if err != nil {
@@ -43,6 +38,21 @@ func (c *Cluster) RunWithHTTP() *Operator {
 		return resp.StatusCode == http.StatusOK
 	})
 	return o
+}
+
+// UnixTransport sends all requests to a Unix socket.
+func UnixTransport(socket string) *http.Transport {
+	return &http.Transport{
+		DisableKeepAlives: true,
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return (&net.Dialer{}).DialContext(ctx, "unix", socket)
+		},
+	}
+}
+
+// Operator returns a client for the gonode that serves HTTP at a Unix socket.
+func (c *Cluster) Operator(socket string) *Operator {
+	return &Operator{c.T, &http.Client{Transport: UnixTransport(socket)}}
 }
 
 // Get returns a response body, after checking that the status is 200 and that the body doesn't contain the cookie.

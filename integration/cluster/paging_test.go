@@ -1,0 +1,83 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gonode/daemon/admin"
+	"gonode/integration/harness"
+	"gonode/internal/format/eventjson"
+	"gonode/node"
+	"gonode/node/observe"
+)
+
+// pager is the file to which a hook of a Go node appends its problem and solved events.
+type pager string
+
+func newPager(t *testing.T) pager {
+	path := filepath.Join(t.TempDir(), "events")
+	require.NoError(t, os.WriteFile(path, nil, 0o600))
+	return pager(path)
+}
+
+// flag returns the hook as a flag for gonode run.
+func (p pager) flag() string { return fmt.Sprintf(` --hook 'problem,solved=cat >> "%s"'`, p) }
+
+// events returns the events with the given name that the hook has received.
+func (p pager) events(t *testing.T, name string) (events []eventjson.Event) {
+	text, err := os.ReadFile(string(p))
+	require.NoError(t, err)
+	for decoder := json.NewDecoder(strings.NewReader(string(text))); ; {
+		var e eventjson.Event
+		if decoder.Decode(&e) != nil { // the last event may be incomplete
+			return events
+		}
+		if e.Name == name {
+			events = append(events, e)
+		}
+	}
+}
+
+// await waits for a number of events with the given name.
+func (p pager) await(t *testing.T, name string, count int) {
+	t.Helper()
+	harness.Eventually(t, fmt.Sprintf("the hook has received %d %s events", count, name), func() bool { return len(p.events(t, name)) >= count })
+}
+
+// check checks that there was one problem event for each of the problems, which are given as "kind node", and one solved
+// event with the same ID.
+func (p pager) check(t *testing.T, problems ...string) {
+	t.Helper()
+	p.await(t, eventjson.Solved, len(problems))
+	var got, opened, closed []string
+	for _, e := range p.events(t, eventjson.Problem) {
+		require.NotEmpty(t, e.ID)
+		require.NotContains(t, opened, e.ID)
+		// Whether a node is found silent before it is missing depends on the timing.
+		got = append(got, strings.TrimSpace(strings.Replace(e.Problem, "silent", "missing", 1)+" "+e.Node))
+		opened = append(opened, e.ID)
+	}
+	for _, e := range p.events(t, eventjson.Solved) {
+		closed = append(closed, e.ID)
+	}
+	require.ElementsMatch(t, problems, got)
+	require.ElementsMatch(t, opened, closed)
+}
+
+// scrapedNode starts a Go node in this process that behaves like a program of package daemon, and has prom scrape it.
+func scrapedNode(c *harness.Cluster, prom *prometheus, name string) *node.Node {
+	n := c.GoNode(name, harness.Quietly)
+	require.NoError(c.T, observe.Serve(n, observe.Options{}))
+	server := admin.New(n, admin.Config{Listen: []string{"unix:" + httpSocket(c, name)}})
+	require.NoError(c.T, server.Start())
+	c.T.Cleanup(func() { require.NoError(c.T, server.Shutdown(context.Background())) })
+	prom.scrape(c, name)
+	return n
+}
