@@ -48,9 +48,15 @@ groups:
             label_replace(max_over_time(gonode_node_info[1d]), "node", "$1", "exported_node", "(.+)")
             and on (cluster, node) gonode:causes{kind=~"missing|crashes"})
 
+      # The listed nodes that aren't connected. While a source is empty or failing, its previous nodes are kept, but may have left.
+      - record: gonode:unreachable
+        expr: >-
+          sum by (cluster, instance) (gonode_wanted_nodes{state=~"dialing|waiting"}) > 0
+          unless on (cluster, instance) gonode_discovery_up{source!="mesh"} == 0
+
       - record: gonode:alone
         expr: >-
-          (gonode:cut_off or gonode:responding_peers <= 0 and sum by (cluster, instance) (gonode_wanted_nodes) > 0)
+          (gonode:cut_off or gonode:responding_peers <= 0 and gonode:unreachable)
           unless on (cluster, instance) (gonode:missing_targets or gonode:causes{kind=~"missing|crashes"})
 
       # The clusters in which a lost node has recently caused a critical alert.
@@ -95,10 +101,7 @@ groups:
           description: "Other nodes are expected, but none of them is connected and responds. GET /explain/NODE shows the reason."
 
       - alert: GonodeNodesMissing
-        expr: >-
-          max by (cluster) (
-            sum by (cluster, instance) (gonode_wanted_nodes{state=~"dialing|waiting"}) > 0
-            unless on (cluster, instance) (gonode:alone or gonode:reported{kind="missing"}))
+        expr: max by (cluster) (gonode:unreachable unless on (cluster, instance) (gonode:alone or gonode:reported{kind="missing"}))
         for: 5m
         labels:
           severity: warning

@@ -154,9 +154,18 @@ func alertStories() map[string]alertStory {
 		},
 		"the last listed node has left": {
 			series: map[string]string{
-				`gonode_discovery_up{instance="%",source="dns"}`: except,
-				`gonode_problems{instance="%",kind="discovery"}`: "0x120",
+				`gonode_discovery_up{instance="%",source="dns"}`:    except,
+				`gonode_problems{instance="%",kind="discovery"}`:    "0x120",
+				`gonode_connections{instance="%"}`:                  except,
+				`gonode_wanted_nodes{instance="%",state="waiting"}`: during,
 			},
+		},
+		"listed nodes have stopped cleanly, and stay away": {
+			series: map[string]string{
+				`gonode_connections{instance="1"}`:                  except,
+				`gonode_wanted_nodes{instance="%",state="waiting"}`: during,
+			},
+			alerts: []string{`{alertname="GonodeAlone"}`, `{alertname="GonodeNodesMissing"}`}, by: "10m",
 		},
 		"callers time out": {
 			series: map[string]string{

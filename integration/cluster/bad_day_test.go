@@ -92,7 +92,6 @@ type badDay struct {
 	list                      func(hosts ...int) // tells the source which members are running
 	breakSource, repairSource func()
 	sourceError               string // a pattern for the error of the broken source
-	keepsLastMembers          bool   // the node doesn't trust the source when it lists nobody
 
 	nodes            map[int]*harness.Program // by host
 	warned           int                      // the number of warnings that have been checked
@@ -124,7 +123,7 @@ func (d *badDay) useDNS() {
 		server.Handle(func(question, reply *dns.Msg, _ bool) *dns.Msg { return reply.SetRcode(question, dns.RcodeRefused) })
 	}
 	d.repairSource = func() { server.Handle(nil) }
-	d.sourceError, d.keepsLastMembers = `shop\.test`, true
+	d.sourceError = `shop\.test`
 }
 
 func (d *badDay) usePostgres() {
@@ -184,11 +183,7 @@ func (d *badDay) tooFewMembers() {
 	d.stop(3)
 	d.list()
 	d.expect(tooFew)
-	if d.keepsLastMembers {
-		d.pages(nil, "GonodeAlone: Cut off from all other nodes: host1")
-	} else {
-		d.pages(nil, "GonodeNotReady: Not ready: host1")
-	}
+	d.pages(nil, "GonodeNotReady: Not ready: host1")
 	d.repair(func() { d.start(2, d.memberFlags); d.list(2) }, d.up(2), enough)
 }
 
