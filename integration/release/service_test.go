@@ -37,7 +37,7 @@ func (m *machine) testService(t *testing.T, release string) {
 	t.Helper()
 	s, dir := m.site, filepath.Join(m.site.dir, "service/markdown")
 	s.shell(t, s.dir, "mkdir -p service/markdown service/gonode; "+
-		"git -C release/gonode.git archive v0.1.0 deploy | tar -x -C service/gonode")
+		"git -C "+s.files+"/gonode.git archive v0.1.0 deploy | tar -x -C service/gonode")
 	program := s.shell(t, s.files, "git -C gonode.git show v0.1.0:examples/service/main.go")
 	build := func(program string) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(program), 0o644))
