@@ -218,6 +218,8 @@ func (d *badDay) start(host int, flags string) {
 	d.nodes[host] = d.cluster.Shell(fmt.Sprintf("exec ip netns exec %s gonode run --name %s --epmd embedded --tick-time 12s --http unix:%s %s",
 		d.hosts.name(host), d.name(host), httpSocket(d.cluster, instance), flags))
 	d.prom.scrape(d.cluster, instance)
+	// The order matters, because the health checks take a node that starts after them for the replacement of a lost one.
+	harness.Eventually(d.t, instance+" has started", func() bool { return strings.Contains(d.nodes[host].Stderr.String(), "node started") })
 }
 
 func (d *badDay) stop(host int) {
@@ -229,7 +231,7 @@ func (d *badDay) stop(host int) {
 func (d *badDay) pages(problems []string, alerts ...string) {
 	d.t.Helper()
 	d.problems, d.alerts = problems, alerts
-	d.pager.await(d.t, eventjson.Problem, len(problems))
+	harness.Eventually(d.t, "the hook has received the problems", func() bool { return len(d.pager.events(d.t, eventjson.Problem)) >= len(problems) })
 	d.prom.fires(d.t, alerts...)
 }
 

@@ -105,7 +105,7 @@ func (d discoveryScenario) run(c *harness.Cluster, instance string) *harness.Pro
 	metrics := c.Operator(socket).Metrics
 	isChecked := func(name string) bool { return metrics()[`gonode_node_processes{node="`+name+`@127.0.0.1"}`] > 0 }
 	deploy := func(name string) (stop func()) {
-		api := c.Gonode("run --name " + name + "@127.0.0.1 --strategy epmd --hosts go@127.0.0.1")
+		api := c.Gonode("run --name " + name + "@127.0.0.1 --strategy local-epmd -O interval=200ms")
 		harness.Eventually(t, "the health checks have found "+name, func() bool { return isChecked(name) })
 		return func() {
 			api.Stop(syscall.SIGTERM)
@@ -114,6 +114,9 @@ func (d discoveryScenario) run(c *harness.Cluster, instance string) *harness.Pro
 	}
 	start := func(name string) *beam.Node {
 		b := c.Beam(name)
+		if !strings.Contains(d.flags, "--form") { // the Erlang nodes form their cluster themselves
+			b.Eval(t, "[net_kernel:connect_node(N) || N <- ['shop1@127.0.0.1', 'shop2@127.0.0.1']]")
+		}
 		if d.started != nil {
 			d.started(b)
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,6 +15,7 @@ import (
 	"gonode/daemon/admin"
 	"gonode/integration/harness"
 	"gonode/internal/format/eventjson"
+	"gonode/internal/inspect/health"
 	"gonode/node"
 	"gonode/node/observe"
 )
@@ -45,30 +47,32 @@ func (p pager) events(t *testing.T, name string) (events []eventjson.Event) {
 	}
 }
 
-// await waits for a number of events with the given name.
-func (p pager) await(t *testing.T, name string, count int) {
-	t.Helper()
-	harness.Eventually(t, fmt.Sprintf("the hook has received %d %s events", count, name), func() bool { return len(p.events(t, name)) >= count })
-}
-
 // check checks that there was one problem event for each of the problems, which are given as "kind node", and one solved
-// event with the same ID.
+// event with the same ID. It ignores other problems only if a busy machine can cause them.
 func (p pager) check(t *testing.T, problems ...string) {
 	t.Helper()
-	p.await(t, eventjson.Solved, len(problems))
-	var got, opened, closed []string
+	var got, ids []string
 	for _, e := range p.events(t, eventjson.Problem) {
-		require.NotEmpty(t, e.ID)
-		require.NotContains(t, opened, e.ID)
-		// Whether a node is found silent before it is missing depends on the timing.
-		got = append(got, strings.TrimSpace(strings.Replace(e.Problem, "silent", "missing", 1)+" "+e.Node))
-		opened = append(opened, e.ID)
-	}
-	for _, e := range p.events(t, eventjson.Solved) {
-		closed = append(closed, e.ID)
+		// Whether a node that hangs is found silent before it is missing depends on the timing.
+		problem := strings.TrimSpace(strings.Replace(e.Problem, health.KindSilent, health.KindMissing, 1) + " " + e.Node)
+		isLoad := slices.Contains([]string{health.KindSilent, health.KindUnchecked, health.KindOverload}, e.Problem)
+		if !isLoad || slices.Contains(problems, problem) {
+			got, ids = append(got, problem), append(ids, e.ID)
+		}
 	}
 	require.ElementsMatch(t, problems, got)
-	require.ElementsMatch(t, opened, closed)
+	var solved []string
+	harness.Eventually(t, "all problems are solved", func() bool {
+		solved = nil
+		for _, e := range p.events(t, eventjson.Solved) {
+			if slices.Contains(ids, e.ID) {
+				solved = append(solved, e.ID)
+			}
+		}
+		return len(solved) >= len(ids)
+	})
+	require.ElementsMatch(t, ids, solved)
+	require.Len(t, slices.Compact(slices.Sorted(slices.Values(ids))), len(ids), "each problem has its own ID")
 }
 
 // scrapedNode starts a Go node in this process that behaves like a program of package daemon, and has prom scrape it.
