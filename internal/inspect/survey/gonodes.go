@@ -60,7 +60,7 @@ func queryGoNode(ctx context.Context, call evaluate.Call) (result goNode) {
 }
 
 // isDraining reports whether a node that has refused a query as if it were down is still connected, as a Go node is while it
-// finishes its calls. Through a gateway, that can't be told.
+// finishes its calls. It always returns false with a gateway.
 func (s *Survey) isDraining(ctx context.Context, name string) bool {
 	if s.cfg.Seed != "" {
 		return false

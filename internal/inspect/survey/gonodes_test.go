@@ -134,6 +134,21 @@ func TestRollingUpdateOfGoNodesIsNoProblem(t *testing.T) {
 	}
 }
 
+func TestGoNodeThatStopsRightAfterJoiningIsNotMissing(t *testing.T) {
+	withWatcher(t, func(t *testing.T, w *watcher) {
+		w.after(time.Minute)
+		w.sleep(time.Second)
+		w.after(firstInterval) // the next pulse comes while the results of this one are being evaluated
+		signal(w.survey.updated)
+		n := w.join("job1@127.0.0.1")
+		w.after(time.Millisecond)
+		c, _, _ := w.survey.Cluster()
+		require.Len(t, c.Nodes, 2)
+		require.NoError(t, n.Shutdown(t.Context()))
+		require.Empty(t, w.after(time.Minute))
+	})
+}
+
 func TestGoNodeThatStartsSlowlyIsNotSilent(t *testing.T) {
 	withWatcher(t, func(t *testing.T, w *watcher) {
 		n := w.join("api1@127.0.0.1", func(c *node.Config) { c.Exported = make(chan struct{}) })

@@ -173,6 +173,7 @@ func (s *Survey) queryPulse(ctx context.Context, name string, call evaluate.Call
 	case isRefused, errors.Is(err, node.ErrUndef):
 		n.Foreign, n.Opaque, n.Scan, n.Sees, n.silentSince = true, false, goResult.scan, goResult.sees, time.Time{}
 		n.SeenAt, n.Program, n.sentinel = begin, cmp.Or(goResult.program, n.Program), cmp.Or(goResult.sentinel, n.sentinel)
+		s.dispatch(ctx, n) // start goEndingJob now, because a program may stop a moment after it has joined
 		if goResult.pulse != nil {
 			n.Pulses = keep(n.Pulses, *goResult.pulse)
 			n.Record(health.Outcome{}, health.QueryPulse, health.QuerySettings)
