@@ -162,6 +162,7 @@ func TestEventRelayIsReplacedIfKilledAndEndsWithSubscription(t *testing.T) {
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		s := newSubscription(t, c)
 		const server = "{cluster_events, 'go@127.0.0.1'}"
+		harness.EvalWithin(t, s.b, "1", "length(%s)", relays) // the relay monitors a subscriber only after its first batch
 		harness.Eval(t, s.b, "true", "[Relay] = %s, exit(Relay, kill), gonode_test:wait(fun() -> [New] = %[1]s, New =/= Relay end)", relays)
 		require.NoError(t, s.g.Connect(harness.Context(t), c.GoNode("peer", func(cfg *node.Config) { cfg.Hidden = true }).Name()))
 		s.awaitCorrectView()
