@@ -19,7 +19,7 @@ import (
 	"gonode/integration/needs"
 )
 
-// The receiver stands in for PagerDuty's Events API v2, and the test checks the fields which that API requires.
+// The receiver stands in for PagerDuty's Events API v2, and the test checks the fields that the API requires.
 func TestPagerDutyHookOpensAndClosesIncident(t *testing.T) {
 	needs.Docs(t)
 	needs.JQ(t)

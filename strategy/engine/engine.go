@@ -286,8 +286,8 @@ func (e *Engine) Sources() []SourceStatus {
 	return e.sourceStatus()
 }
 
-// Outages returns the names of the listed nodes that are unreachable, and of the sources that are failing. It leaves out
-// those that a deployment may explain, by the same rules as the warnings in the log.
+// Outages returns the names of the listed nodes that are unreachable, and of the sources that are failing. Like the
+// warnings in the log, it ignores failures that a deployment may explain.
 func (e *Engine) Outages() (nodes, sources map[string]bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -31,7 +31,7 @@
 //     then looks like a crash. Without one, a failed application looks like a clean shutdown.
 //   - A clean shutdown of a Go node looks like a crash if it neither uses package daemon nor has the process cluster_events.
 //   - A node that crashes before it has loaded an application looks like a remote shell, unless discovery lists it by name,
-//     or its name has the same role as that of a member.
+//     or it has the same role as a member.
 //   - Before OTP 26.2, an idle server without a registered name is shown as proc_lib:init_p/5.
 //   - The checks for open files, memory and memory growth need Linux's /proc.
 //   - A Ra cluster without RabbitMQ is only detected if there has been a leader election since the node started.
