@@ -275,25 +275,13 @@ func (p jsonPart) filter(term, shown any) any {
 			return term
 		}
 		return shown
-	case hasFields(term) && hasExtraBooleans(term, shown):
+	case hasFields(term) && !p.isUnchangedIn(shown) && (hasExtraValues(term, shown) || p.hasIgnoredField(term)):
 		return shown
 	}
 	if asWhole.isShown(term, shown) {
 		return term
 	}
 	return shown
-}
-
-// hasExtraBooleans reports whether term has more booleans than shown. That one of them is hidden can't be seen from its value.
-func hasExtraBooleans(term, shown any) bool {
-	booleans := slices.DeleteFunc(leavesOf(term), func(leaf any) bool { return leaf != any(atomTrue) && leaf != any(atomFalse) })
-	left := len(booleans)
-	return !containsJSON(shown, func(x any) bool {
-		if _, ok := x.(bool); ok {
-			left--
-		}
-		return left <= 0
-	})
 }
 
 // drop records that a field of p.value is omitted, although the JSON may show it.
@@ -339,17 +327,13 @@ func (p jsonPart) filterMoved(term any, inObject bool) (kept any, isHidden bool)
 	if !p.canTry() {
 		return nil, false
 	}
-	change := edit{"clear", reflect.Value.SetZero, true}
-	if isEmpty(p.value) {
-		change = edit{"fill", func(v reflect.Value) { v.SetZero(); fill(v) }, true}
-	}
-	without, elsewhere := p.try(change)
+	without, elsewhere := p.try(p.clearOrFill())
 	m, isMap := term.(Map)
 	switch inner := p.indirect(); {
 	case reflect.DeepEqual(p.scope, without):
 		return nil, !elsewhere
 	case elsewhere && !hasFields(term): // the change may be in a total, so only the value itself is evidence
-		if !hasExtraBooleans(term, nil) && textsOf(changes(p.scope, without)).contain(term) {
+		if !slices.ContainsFunc(leavesOf(term), isBoolean) && textsOf(changes(p.scope, without)).contain(term) {
 			return term, false
 		}
 		return nil, false
@@ -371,6 +355,16 @@ func (p jsonPart) filterMoved(term any, inObject bool) (kept any, isHidden bool)
 	}
 	return kept, isEmpty(p.value)
 }
+
+// clearOrFill returns an edit that clears p.value, or fills it if it is empty.
+func (p jsonPart) clearOrFill() edit {
+	if isEmpty(p.value) {
+		return edit{"fill", func(v reflect.Value) { v.SetZero(); fill(v) }, true}
+	}
+	return edit{"clear", reflect.Value.SetZero, true}
+}
+
+func isBoolean(term any) bool { return term == any(atomTrue) || term == any(atomFalse) }
 
 // hasFields reports whether term is or contains the map of a struct.
 func hasFields(term any) bool {
@@ -431,13 +425,17 @@ func (p jsonPart) isIn(shown any) bool {
 	return err == nil && containsJSON(shown, func(x any) bool { return reflect.DeepEqual(x, own) })
 }
 
+// isUnchangedIn is like isIn, but returns false if the value's own JSON comes from a custom method.
+func (p jsonPart) isUnchangedIn(shown any) bool {
+	return !hasOwnJSON(p.indirect().value.Type()) && p.isIn(shown)
+}
+
 // isShown reports whether the JSON contains the value, possibly in another format.
 func (p jsonPart) isShown(term, shown any) bool {
 	if p.indirect().isObfuscated() {
 		return false
 	}
-	isOwn := !hasOwnJSON(p.indirect().value.Type()) && p.isIn(shown)
-	return isOwn || textsOf(shown).contain(term) || p.indirect().isDistinguished()
+	return p.isUnchangedIn(shown) || textsOf(shown).contain(term) || p.indirect().isDistinguished()
 }
 
 // isObfuscated reports whether the JSON disguises a number, for example as a hashid. It compares the JSON for two test
@@ -458,7 +456,7 @@ func (p jsonPart) isObfuscated() bool {
 	}
 	before, hasChanged := textsWith(first), false
 	for text := range textsWith(second) {
-		if before[text] {
+		if before[text] > 0 {
 			continue
 		}
 		digits := strings.Join(strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsDigit(r) }), "")
@@ -530,15 +528,15 @@ func neighbors(v reflect.Value) (others []reflect.Value) {
 	return others
 }
 
-// jsonTexts is the set of all keys, strings, numbers and booleans in a JSON value, each as a string.
-type jsonTexts map[string]bool
+// jsonTexts counts the keys, strings, numbers and booleans in a JSON value, each as a string.
+type jsonTexts map[string]int
 
 func textsOf(shown any) jsonTexts {
 	texts := make(jsonTexts)
 	containsJSON(shown, func(x any) bool {
 		switch x.(type) {
 		case string, json.Number, bool:
-			texts[fmt.Sprint(x)] = true
+			texts[fmt.Sprint(x)]++
 		}
 		return false
 	})
@@ -551,7 +549,7 @@ func (texts jsonTexts) contain(term any) bool {
 	index := sync.OnceValue(texts.index)
 	return !slices.ContainsFunc(leavesOf(term), func(leaf any) bool {
 		text, ok := scalarText(leaf)
-		if isNull(leaf) || ok && texts[text] {
+		if isNull(leaf) || ok && texts[text] > 0 {
 			return false
 		}
 		if number, ok := parseDecimal(text); ok && index()[number.normalized()] != nil {

@@ -2,6 +2,7 @@ package etf
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"reflect"
@@ -192,6 +193,64 @@ func (p jsonPart) filterElements(term any, paths ...[]any) (any, bool) {
 		return terms, true
 	}
 	return list, true
+}
+
+// hasExtraValues reports whether term has a value more often than the JSON of a regrouped collection does, so that one
+// occurrence is hidden. The name of a group stands for all of its elements. It is a key, or a value beside an array.
+func hasExtraValues(term, shown any) bool {
+	groups := make(map[string]bool)
+	containsJSON(shown, func(x any) bool {
+		object, _ := x.(map[string]any)
+		hasArray := slices.ContainsFunc(slices.Collect(maps.Values(object)), func(v any) bool { _, ok := v.([]any); return ok })
+		for key, value := range object {
+			groups[key] = true
+			switch value.(type) {
+			case string, json.Number:
+				groups[fmt.Sprint(value)] = groups[fmt.Sprint(value)] || hasArray
+			}
+		}
+		return false
+	})
+	texts, used := textsOf(shown), make(jsonTexts)
+	return slices.ContainsFunc(leavesOf(term), func(leaf any) bool {
+		text, _ := scalarText(leaf)
+		used[text]++
+		return texts[text] > 0 && used[text] > texts[text] && (isBoolean(leaf) || !groups[text])
+	})
+}
+
+// hasIgnoredField reports whether some field in term can be changed in all elements without changing the JSON.
+func (p jsonPart) hasIgnoredField(term any) bool {
+	if !p.canTry() {
+		return false
+	}
+	whole := p
+	p.try = memoized(func(e edit) (any, bool) { return nil, whole.isNoticed(e) }) // compare once, not for each element
+	var isIgnored func(p jsonPart, term any) bool
+	isIgnored = func(p jsonPart, term any) bool {
+		if p = p.indirect(); p.try == nil || isNull(term) {
+			return false
+		}
+		if !hasFields(term) || planOf(p.value.Type()).send != byKind {
+			_, isNoticed := p.try(p.clearOrFill())
+			return !isNoticed
+		}
+		if m, _ := term.(Map); p.value.Kind() == reflect.Struct {
+			info, _ := structInfoOf(p.value.Type())
+			return slices.ContainsFunc(m, func(pair Pair) bool {
+				i := info.find(displayText(pair.Key))
+				return i >= 0 && isIgnored(p.field(info.fields[i].index), pair.Value)
+			})
+		}
+		values, terms := elementsOf(p.value, term)
+		for i, v := range values {
+			if v.IsValid() && isIgnored(p.inner(v, "[]", editElements), terms[i].Value) {
+				return true
+			}
+		}
+		return false
+	}
+	return isIgnored(p, term)
 }
 
 // allButOne returns the jsonPart for the elements of a collection, except for the first or the last one.

@@ -419,6 +419,70 @@ func TestForJSONFollowsReshapedCollections(t *testing.T) {
 	}
 }
 
+type seat struct {
+	Name, Team   string
+	Score, Bonus int
+}
+
+// byTeam returns a function that groups the JSON of seats by their team.
+func byTeam(show func(seat) any) func([]seat) any {
+	return func(seats []seat) any {
+		teams := make(map[string][]any)
+		for _, s := range seats {
+			teams[s.Team] = append(teams[s.Team], show(s))
+		}
+		return teams
+	}
+}
+
+type lockedSeats struct {
+	mu    sync.Mutex
+	Lines []seat
+}
+
+func (l *lockedSeats) MarshalJSON() ([]byte, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return json.Marshal(under("lines", l.Lines, byTeam(func(s seat) any { return []any{s.Name, s.Score} })))
+}
+
+func TestForJSONJudgesRegroupedLists(t *testing.T) {
+	type tally struct {
+		Phase phase
+		Count int
+	}
+	const all = `[%{bonus: 1, name: "Ann", score: 1, team: "red"}, %{bonus: 1, name: "Bob", score: 1, team: "red"}]`
+	seats := []seat{{"Ann", "red", 1, 1}, {"Bob", "red", 1, 1}}
+	everything := func(s seat) any { return []any{s.Name, s.Score, s.Bonus} }
+	for name, tt := range map[string]struct {
+		in   any
+		want string
+	}{
+		"nothing hidden": {under("lines", seats, byTeam(everything)), all},
+		"nothing hidden, with the group in a field": {under("lines", seats, func(seats []seat) any {
+			return []any{map[string]any{"team": seats[0].Team, "members": showEach(everything)(seats)}}
+		}), all},
+		"only wrapped": {under("lines", []tally{{1, 1}}, func(lines []tally) any { return map[string]any{"data": lines} }), `[%{count: 1, phase: 1}]`},
+		"equal to another field": {under("lines", seats, byTeam(func(s seat) any { return []any{s.Name, s.Score} })),
+			`%{"red" => [["Ann", 1], ["Bob", 1]]}`},
+		"equal to a constant": {under("lines", seats, byTeam(func(s seat) any { return []any{s.Name, s.Score, 1} })),
+			`%{"red" => [["Ann", 1, 1], ["Bob", 1, 1]]}`},
+		"hidden in one element": {under("lines", seats, byTeam(func(s seat) any {
+			if s.Name == "Bob" {
+				return []any{s.Name, s.Score}
+			}
+			return everything(s)
+		})), `%{"red" => [["Ann", 1, 1], ["Bob", 1]]}`},
+		"with a mutex": {&lockedSeats{Lines: seats}, `%{"red" => [["Ann", 1], ["Bob", 1]]}`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			got, err := forJSON(tt.in)
+			require.NoError(t, err)
+			require.Equal(t, "%{lines: "+tt.want+"}", got)
+		})
+	}
+}
+
 func TestForJSONReportsFieldsThatItCannotJudge(t *testing.T) {
 	lines := []orderLine{{"mug", 2, 2, true, true}}
 	for _, tt := range []struct {
