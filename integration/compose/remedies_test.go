@@ -1,6 +1,8 @@
 package compose
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -49,10 +51,32 @@ func (v server) applyRemedy(t *testing.T, node, kind string) {
 	require.NotEmpty(t, commands)
 	for _, line := range commands {
 		t.Logf("$ %s", line)
+		if kind == "split" && strings.HasPrefix(line, "rabbitmqctl ") {
+			v.runOrRestart(t, line)
+			continue
+		}
 		_, err := v.sh(line)
 		require.NoError(t, err)
 	}
 	v.awaitRecovery(t, node, kind)
+}
+
+// runOrRestart runs a rabbitmqctl command, and restarts its node if it hangs, as the remedy for a split says. After a
+// partition, global on OTP 25 sometimes never finishes synchronizing, and start_app waits for it.
+func (v server) runOrRestart(t *testing.T, line string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(v.s.ctx, timeout)
+	defer cancel()
+	limited := *v.s
+	limited.ctx = ctx
+	_, err := server{&limited, v.name}.sh(line)
+	if !errors.Is(err, context.DeadlineExceeded) {
+		require.NoError(t, err)
+		return
+	}
+	_, host, _ := strings.Cut(strings.Fields(line)[2], "@")
+	t.Logf("restarting %s, because the command hangs", host)
+	v.s.docker(t, "restart", host)
 }
 
 // awaitRecovery waits until gonode doctor can reach the node and no longer reports the given kind of problem.
