@@ -18,7 +18,8 @@ type dialect struct {
 func newDialect(r Result, cfg Config) dialect {
 	d := dialect{Result: r, terms: etf.Encoder{
 		Local: cfg.Local, NilAsUndefined: cfg.NilAsUndefined, SmallIDs: !r.Flags.Has(FlagV4NC),
-		NoRecords: !r.Flags.Has(FlagNativeRecords), Peer: r.Peer.Name,
+		NoRecords: !r.Flags.Has(FlagNativeRecords),
+		Peer:      r.Peer.Name, PeerCreation: r.Peer.Creation, PeerIDs: r.Peer.Flags.idRange(),
 	}}
 	if r.Flags.Has(FlagFragments) {
 		d.splice = cfg.fragmentSize

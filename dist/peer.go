@@ -7,6 +7,7 @@ import (
 
 	"ergo.services/ergo/gen"
 
+	"gonode/etf"
 	"gonode/internal/util/hostname"
 	"gonode/internal/util/input"
 )
@@ -174,6 +175,31 @@ const (
 
 // Has reports whether all flags in want are set.
 func (f Flags) Has(want Flags) bool { return f&want == want }
+
+// beamOnly contains flags that every Erlang node since OTP 22 sets, and can't turn off. Ergo's own implementation of the
+// protocol sets none of them.
+const beamOnly = FlagSendSender | FlagBigSeqtraceLabels | FlagExitPayload
+
+// IsBEAM reports whether a node that announces f is an Erlang node, or acts as one, as a Go node of this module does. Such
+// a node responds to pings and RPC. Other nodes may only exchange messages: C, Java and Python nodes, which lack FlagSpawn,
+// and nodes that use Ergo's erlang23 protocol, which set it but ignore spawn requests.
+//
+// Call it on the flags of a [Hello], and not on those that two nodes have in common.
+func (f Flags) IsBEAM() bool {
+	// One of the flags is enough, because a Go node can be configured to omit some.
+	return f.Has(FlagSpawn) && f&beamOnly != 0
+}
+
+// idRange returns the range of the identifiers that a node creates if it announces f.
+func (f Flags) idRange() etf.IDRange {
+	switch {
+	case !f.IsBEAM():
+		return etf.AnyIDs
+	case f.Has(FlagMandatory25Digest): // OTP 25 has the same flags as OTP 26
+		return etf.IDsOfOTP26
+	}
+	return etf.IDsOfOTP25
+}
 
 // Expand adds the flags that FlagMandatory25Digest implies, as OTP 25 and later do before they compare flags.
 func (f Flags) Expand() Flags {

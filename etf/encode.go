@@ -41,6 +41,10 @@ type Encoder struct {
 	// Peer is the name of the receiving node, if known. The Encoder rejects pids, ports and references that claim to
 	// belong to that node but that it cannot have created.
 	Peer gen.Atom
+	// PeerCreation is the creation of Peer, if known. Identifiers from its other runs don't count as belonging to it.
+	PeerCreation uint32
+	// PeerIDs describes the identifiers that Peer can create.
+	PeerIDs IDRange
 	// ForJSON indicates that the receiver converts the values to JSON, as Phoenix does when it sends them to browsers.
 	// Fields with the tag json:"-" are omitted, and a json.RawMessage is encoded as the value that it contains. If a
 	// type has a MarshalJSON method, the fields that the method leaves out are omitted, and the values that it masks or

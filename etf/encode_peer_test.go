@@ -45,3 +45,44 @@ func TestEncodeRejectsTermsPeerCannotDecode(t *testing.T) {
 		require.NoError(t, err, "%v", tt.term)
 	}
 }
+
+func TestEncodeReturnsIdentifiersThatPeerCanCreate(t *testing.T) {
+	const current, former = 7, 6
+	pid := func(creation int64) any { return gen.PID{Node: "p@h", ID: 1<<64 - 1, Creation: creation} }
+	ref := func(creation int64) any {
+		return gen.Ref{Node: "p@h", ID: [3]uint64{1 << 31, 1, 5 << 32}, Creation: creation}
+	}
+	port := func(id uint64) any { return Port{Node: "p@h", ID: id, Creation: current} }
+	for name, tt := range map[string]struct {
+		ids               IDRange
+		small             bool
+		accepted, refused []any
+	}{
+		"OTP 25": {
+			ids:      IDsOfOTP25,
+			accepted: []any{pid(former), ref(former)},
+			refused:  []any{pid(current), pid(0), ref(current), ref(0), port(1 << 28)},
+		},
+		"OTP 26": {
+			ids:      IDsOfOTP26,
+			accepted: []any{pid(former), ref(former), port(1<<60 - 1)},
+			refused:  []any{pid(current), ref(current), port(1 << 60)},
+		},
+		"not a BEAM": {ids: AnyIDs, accepted: []any{pid(current), ref(current), port(1<<64 - 1)}},
+		"not a BEAM, without V4_NC": {
+			ids: AnyIDs, small: true,
+			accepted: []any{pid(current), ref(current), port(1<<64 - 1)},
+			refused:  []any{gen.PID{Node: "other@h", ID: 1 << 20, Creation: current}},
+		},
+	} {
+		e := Encoder{Peer: "p@h", PeerCreation: current, PeerIDs: tt.ids, SmallIDs: tt.small}
+		for _, term := range tt.accepted {
+			_, err := e.AppendTerm(nil, term)
+			require.NoError(t, err, name)
+		}
+		for _, term := range tt.refused {
+			_, err := e.AppendTerm(nil, term)
+			require.Error(t, err, "%s: %v", name, term)
+		}
+	}
+}

@@ -30,6 +30,25 @@ const (
 	smallPort    = 1 << 28 // upper bound of the ports that don't need V4_PORT_EXT
 )
 
+// IDRange describes the pids, ports and references that a node can create. An Erlang node can't decode an identifier that
+// claims to be its own, but is outside its range.
+type IDRange uint8
+
+// The ranges of identifiers.
+const (
+	IDsOfOTP25 IDRange = iota // an Erlang node up to OTP 25
+	IDsOfOTP26                // an Erlang node of OTP 26 or later, which has larger ports
+	AnyIDs                    // another implementation of the protocol, whose limits are unknown
+)
+
+// portBits returns the maximum width of an Erlang node's own ports.
+func (r IDRange) portBits() int {
+	if r == IDsOfOTP25 {
+		return 28
+	}
+	return 60
+}
+
 // creation converts an identifier's creation to its wire value. own reports whether the identifier belongs to the current
 // run of this node.
 func (id *Identity) creation(node gen.Atom, runtime int64) (creation uint32, own bool, err error) {
@@ -129,6 +148,28 @@ func (id *Identity) refFromWire(node gen.Atom, words [maxRefWords]uint32, n int,
 	return r
 }
 
+// belongsToPeer reports whether an identifier belongs to the current run of the receiving node. For an Erlang node, the
+// creation 0 stands for the current one.
+func (e *Encoder) belongsToPeer(node gen.Atom, creation uint32) bool {
+	if e.Peer == "" || node != e.Peer {
+		return false
+	}
+	return creation == e.PeerCreation || creation == 0 || e.PeerCreation == 0
+}
+
+// needsSmallID reports whether Encoder.SmallIDs applies to an identifier. A node can always decode what it has created.
+func (e *Encoder) needsSmallID(node gen.Atom, creation uint32) bool {
+	if e.PeerIDs == AnyIDs && e.belongsToPeer(node, creation) {
+		return false
+	}
+	return e.SmallIDs
+}
+
+// needsPeerRange reports whether an identifier must be within the limits that an Erlang node has for its own.
+func (e *Encoder) needsPeerRange(node gen.Atom, creation uint32) bool {
+	return e.PeerIDs != AnyIDs && e.belongsToPeer(node, creation)
+}
+
 // AppendPID is like AppendTerm for a pid.
 func (e *Encoder) AppendPID(dst []byte, p gen.PID) ([]byte, error) {
 	if e.internal {
@@ -139,10 +180,11 @@ func (e *Encoder) AppendPID(dst []byte, p gen.PID) ([]byte, error) {
 	if err != nil {
 		return dst, valueErrorf("%s: %v", Format(p), err)
 	}
-	if e.SmallIDs && (num >= 1<<pidBits || serial >= smallSerial) {
+	isLarge := num >= 1<<pidBits || serial >= smallSerial
+	if isLarge && e.needsSmallID(p.Node, creation) {
 		return dst, valueErrorf("%s is too large for the peer (OTP 23, without V4_NC)", Format(p))
 	}
-	if num >= 1<<peerPIDBits && e.Peer != "" && p.Node == e.Peer {
+	if num >= 1<<peerPIDBits && e.needsPeerRange(p.Node, creation) {
 		return dst, valueErrorf("%s has an ID with more than 28 bits, so it is not from this peer", Format(p))
 	}
 	if dst, err = e.AppendAtom(append(dst, tagNewPID), p.Node); err != nil {
@@ -163,10 +205,10 @@ func (e *Encoder) AppendRef(dst []byte, r gen.Ref) ([]byte, error) {
 	if err != nil {
 		return dst, valueErrorf("%s: %v", Format(r), err)
 	}
-	if e.SmallIDs && n > 3 {
+	if n > 3 && e.needsSmallID(r.Node, creation) {
 		return dst, valueErrorf("%s is too large for the peer (OTP 23, without V4_NC)", Format(r))
 	}
-	if words[0] >= 1<<refBits && e.Peer != "" && r.Node == e.Peer {
+	if words[0] >= 1<<refBits && e.needsPeerRange(r.Node, creation) {
 		return dst, valueErrorf("%s has a first word with more than 18 bits, so it is not from this peer", Format(r))
 	}
 	dst = append(dst, tagNewerReference, 0, byte(n))
@@ -191,11 +233,11 @@ func appendWords(dst []byte, words ...uint64) []byte {
 
 func (e *Encoder) port(dst []byte, p Port) (_ []byte, err error) {
 	small := p.ID < smallPort
-	if !small && e.SmallIDs {
+	if !small && e.needsSmallID(p.Node, p.Creation) {
 		return dst, valueErrorf("%s is too large for the peer (before OTP 24)", Format(p))
 	}
-	if !small && e.Peer != "" && p.Node == e.Peer {
-		return dst, valueErrorf("%s has more than 28 bits, so it is not from this peer", Format(p))
+	if bits := e.PeerIDs.portBits(); p.ID>>bits > 0 && e.needsPeerRange(p.Node, p.Creation) {
+		return dst, valueErrorf("%s has more than %d bits, so it is not from this peer", Format(p), bits)
 	}
 	tag := byte(tagNewPort)
 	if !small {

@@ -425,8 +425,8 @@ func (n *Node) Nodes() []Peer {
 // PeerLacks reports whether one of the features was missing from the latest handshake of the named node, which may have
 // disconnected since. It returns false for a node that has never been connected.
 //
-// C, Java and Python nodes lack dist.FlagSpawn. This node can't run code on such a peer, and doesn't expect it to have
-// OTP's processes, so it doesn't poll it.
+// A peer that isn't a BEAM always lacks dist.FlagSpawn, even if it announces that flag; see [dist.Flags.IsBEAM]. This node
+// can't run code on such a peer, and doesn't expect it to have OTP's processes, so it doesn't poll it.
 func (n *Node) PeerLacks(name string, features dist.Flags) bool {
 	return n.peers.Lacks(gen.Atom(name), features)
 }

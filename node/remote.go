@@ -233,9 +233,9 @@ func (n *Node) callOn(ctx context.Context, c *peers.Conn, call dist.Signal, repl
 }
 
 // RPC runs module:function(args...) on a node and decodes the return value into the value that result points to,
-// following the rules of etf.Unmarshal. If result is nil, the return value is discarded. RPC uses erpc, which C and
-// Java nodes do not support; the error then wraps dist.ErrUnsupported. If node is this node, RPC runs a function added
-// by [Node.Export].
+// following the rules of etf.Unmarshal. If result is nil, the return value is discarded. RPC uses erpc. If the node
+// isn't a BEAM (see [dist.Flags.IsBEAM]), as with C and Java nodes, the error wraps dist.ErrUnsupported. If node is this
+// node, RPC runs a function added by [Node.Export].
 //
 // If the function raises an exception, the error wraps an *Exception with the class, reason and stack trace. If the
 // function does not exist, the error wraps [ErrUndef]. RPC fails without waiting for ctx if the node is unreachable

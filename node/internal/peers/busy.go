@@ -51,8 +51,8 @@ func (c *Conn) CountCall() {
 	}
 }
 
-// SinceOTP25 reports whether the peer has the features of an Erlang node of OTP 25 or later. It is true for Go nodes, and
-// false for C and Java nodes.
+// SinceOTP25 reports whether the peer has the features of an Erlang node of OTP 25 or later. It is true for Go nodes.
 func (c *Conn) SinceOTP25() bool {
-	return c.Hello().Flags.Has(dist.FlagMandatory25Digest | dist.FlagSpawn)
+	flags := c.Hello().Flags
+	return flags.IsBEAM() && flags.Has(dist.FlagMandatory25Digest)
 }

@@ -132,6 +132,12 @@ func (c *Conn) Flags() dist.Flags {
 // Hidden reports whether the peer is a hidden node.
 func (c *Conn) Hidden() bool { return !c.Hello().Flags.Has(dist.FlagPublished) }
 
+// LacksRPC reports whether the handshake has shown that the peer isn't a BEAM; see dist.Flags.IsBEAM.
+func (c *Conn) LacksRPC() bool {
+	wire := c.wire.Load()
+	return wire != nil && !wire.Peer().Flags.IsBEAM()
+}
+
 // Visitor reports whether this node assigned the peer's name; see dynamicName.
 func (c *Conn) Visitor() bool { return c.Inbound && c.Hello().Flags.Has(dist.FlagNameMe) }
 
@@ -283,7 +289,8 @@ func (c *Conn) enqueue(sig *dist.Signal) (wire *dist.Conn, full bool, err error)
 	cfg := &c.Peer.peers.cfg.Conn
 	waiting, size := *sig, signalSize
 	if sig.Message != nil {
-		encoder := etf.Encoder{Local: cfg.Local, NilAsUndefined: cfg.NilAsUndefined, Peer: c.Name}
+		// What the peer can decode is only known after the handshake, so open checks that.
+		encoder := etf.Encoder{Local: cfg.Local, NilAsUndefined: cfg.NilAsUndefined}
 		data, err := encoder.AppendTerm(nil, sig.Message)
 		if err != nil {
 			return nil, false, err

@@ -49,12 +49,19 @@ func (ps *Peers) Past(name gen.Atom) Past {
 	return Past{}
 }
 
-// Lacks reports whether one of the features was missing from a peer's latest handshake.
+// Lacks reports whether one of the features was missing from a peer's latest handshake. Only a BEAM counts as having
+// dist.FlagSpawn.
 func (ps *Peers) Lacks(name gen.Atom, features dist.Flags) bool {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	p := ps.all[name]
-	return p != nil && p.past.Connects > 0 && !p.flags.Expand().Has(features)
+	if p == nil || p.past.Connects == 0 {
+		return false
+	}
+	if features.Has(dist.FlagSpawn) && !p.flags.IsBEAM() {
+		return true
+	}
+	return !p.flags.Expand().Has(features)
 }
 
 // LastIP returns the IP address from the most recent connection to a peer, or "" if there has been none.

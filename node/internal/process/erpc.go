@@ -24,16 +24,22 @@ func (c *FunctionCall) String() string {
 	return string(c.Module) + ":" + string(c.Function) + "/" + strconv.Itoa(len(c.Args))
 }
 
+var errNoRPC = fmt.Errorf("%w: only Erlang and Go nodes support RPC", dist.ErrUnsupported)
+
 // CallFunction runs a function on the peer with erpc, and decodes its return value into result, unless result is nil.
-// If the function raises an exception, the error is an *Exception. The peer must support spawn requests (OTP 23).
+// If the function raises an exception, the error is an *Exception. If the peer isn't a BEAM, the error wraps
+// dist.ErrUnsupported.
 func (t *Table) CallFunction(ctx context.Context, c *peers.Conn, call FunctionCall, result any) error {
+	if c.LacksRPC() {
+		return errNoRPC
+	}
 	tag := t.MakeRef()
 	r, err := t.callBySpawn(ctx, c, &dist.Signal{
 		Module: "erpc", Function: "execute_call", Arity: 4,
 		Message: etf.List{tag, call.Module, call.Function, call.Args},
 	})
-	if errors.Is(err, dist.ErrUnsupported) {
-		return fmt.Errorf("%w: only Erlang and Go nodes support RPC", dist.ErrUnsupported)
+	if errors.Is(err, dist.ErrUnsupported) { // this node's own flags lack dist.FlagSpawn
+		return errNoRPC
 	}
 	if err != nil {
 		return err

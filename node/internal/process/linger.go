@@ -9,7 +9,6 @@ import (
 
 	"ergo.services/ergo/gen"
 
-	"gonode/dist"
 	"gonode/node/internal/peers"
 )
 
@@ -76,10 +75,8 @@ func (d *Drainer) roundTrips(ctx context.Context) bool {
 	conns := d.linger.connectedCallers()
 	var wg sync.WaitGroup
 	for _, c := range conns {
-		if c.Flags().Has(dist.FlagSpawn) {
-			// Any response will do, including an error.
-			wg.Go(func() { _ = d.table.CallFunction(ctx, c, FunctionCall{Module: "erlang", Function: "node"}, nil) })
-		}
+		// Any response will do, including an error. The call fails at once if the peer isn't a BEAM.
+		wg.Go(func() { _ = d.table.CallFunction(ctx, c, FunctionCall{Module: "erlang", Function: "node"}, nil) })
 	}
 	wg.Wait()
 	return len(conns) > 0
