@@ -22,9 +22,14 @@ import (
 // fail as if the node were down.
 //
 // Drain waits until all earlier calls have been answered, the services have handled their earlier messages, and all streams
-// have closed. It then waits for the casts and local calls that services have received in the meantime, and for any that
-// their functions pass on to local services from their own goroutine. It returns a context error if ctx is done first, or
-// one second after Config.DrainTime has elapsed.
+// have closed. It then waits for the casts and local calls that services have received in the meantime, and for the work
+// that they pass on to local services. It returns a context error if ctx is done first, or one second after
+// Config.DrainTime has elapsed.
+//
+// What a function sends from its own goroutine always counts as passed on. So does any other local cast that arrives while
+// awaited work is in progress, for up to ten steps from service to service. The exception is a service that keeps receiving
+// casts while older ones are still queued: it may be overloaded, so its own work doesn't count. If no other work explains
+// a cast to such a service, Drain doesn't wait for further casts to it until it has caught up.
 //
 // Anything that arrives later is still handled, but Drain doesn't wait for it, and Shutdown logs a warning for each service
 // whose work it discards. Shutdown does wait for local casts that were sent between Drain and Shutdown. Neither waits for

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"gonode/internal/util/pace"
 	"gonode/node"
 	"gonode/node/nodetest"
 )
@@ -215,4 +217,133 @@ func TestDrainDoesNotWaitForAbandonedCall(t *testing.T) {
 			require.Empty(t, a.log.String(), service)
 		})
 	}
+}
+
+// inParallel calls f in count goroutines, after some work, and waits for them.
+func inParallel(count int, f func()) {
+	var workers sync.WaitGroup
+	for range count {
+		workers.Go(func() {
+			time.Sleep(3 * recordTime)
+			f()
+		})
+	}
+	workers.Wait()
+}
+
+// serveBuffer starts the service "buffer", whose functions request 8 records in different ways.
+func (a *auditedNode) serveBuffer(t *testing.T) {
+	cast := func(service, function gen.Atom) func() {
+		return func() { assert.NoError(t, a.cast(service, function)) }
+	}
+	record := cast("audit", "record")
+	require.NoError(t, node.ServeMethods(a.Node, "buffer", node.Methods{
+		"flush":     func() { inParallel(8, record) },
+		"to_itself": func() { inParallel(8, cast("buffer", "write")) },
+		"in_stages": func() { inParallel(4, cast("stage", "flush")) },
+		"write":     func() { time.Sleep(recordTime); record() },
+		"behind_backlog": func() {
+			for range 4 {
+				record()
+			}
+			inParallel(4, record)
+		},
+		"from_queue": func() {
+			for range 4 {
+				cast("buffer", "split")()
+			}
+		},
+		"split": func() {
+			time.Sleep(recordTime)
+			cast("buffer", "write")()
+			cast("buffer", "write")()
+		},
+	}))
+	require.NoError(t, node.ServeMethods(a.Node, "stage", node.Methods{"flush": func() { inParallel(2, record) }}))
+}
+
+func TestShutdownFinishesCastsFromGoroutinesOfAwaitedWork(t *testing.T) {
+	for _, function := range []gen.Atom{"flush", "to_itself", "in_stages", "behind_backlog", "from_queue"} {
+		for _, when := range []string{"during Drain", "after Drain"} {
+			t.Run(string(function)+"/"+when, func(t *testing.T) {
+				withAudited(t, "methods", time.Minute, func(t *testing.T, a *auditedNode) {
+					a.serveBuffer(t)
+					flush := func(a *auditedNode) { assert.NoError(t, a.cast("buffer", function)) }
+					if when == "during Drain" {
+						a.sendAfter(reportTime-recordTime/2, 1, flush)
+					}
+					require.NoError(t, a.Drain(t.Context()))
+					if when == "after Drain" {
+						flush(a)
+					}
+					require.NoError(t, a.Shutdown(t.Context()))
+					require.EqualValues(t, 8, a.recorded.Load())
+					require.Empty(t, a.log.String())
+				})
+			})
+		}
+	}
+}
+
+func TestShutdownFinishesSeveralFlushesThatCastToTheirOwnService(t *testing.T) {
+	withAudited(t, "methods", time.Minute, func(t *testing.T, a *auditedNode) {
+		a.serveBuffer(t)
+		require.NoError(t, a.Drain(t.Context()))
+		for range 3 {
+			require.NoError(t, a.cast("buffer", "to_itself"))
+		}
+		require.NoError(t, a.Shutdown(t.Context()))
+		require.EqualValues(t, 3*8, a.recorded.Load())
+	})
+}
+
+// castEvery casts to a service at regular intervals until the node has stopped.
+func (a *auditedNode) castEvery(interval time.Duration, service gen.Atom) {
+	go func() {
+		for {
+			select {
+			case <-time.After(interval):
+				_ = a.cast(service, "work")
+			case <-a.Done():
+				return
+			}
+		}
+	}()
+}
+
+// serveWork starts a service whose function "work" takes recordTime, and then calls next.
+func (a *auditedNode) serveWork(t *testing.T, name string, next func()) {
+	require.NoError(t, node.ServeMethods(a.Node, name, node.Methods{"work": func(ctx context.Context) {
+		if pace.Sleep(ctx, recordTime) {
+			next()
+		}
+	}}))
+}
+
+func TestOverloadedServicesDoNotProlongLaterWork(t *testing.T) {
+	withAudited(t, "methods", time.Minute, func(t *testing.T, a *auditedNode) {
+		a.serveBuffer(t)
+		for _, name := range []string{"first", "second"} {
+			a.serveWork(t, name, func() {})
+			a.castEvery(recordTime/2+time.Millisecond, gen.Atom(name))
+		}
+		began := time.Now()
+		require.NoError(t, a.Drain(t.Context()))
+		require.Less(t, time.Since(began), 2*reportTime+3*recordTime)
+
+		began = time.Now()
+		require.NoError(t, a.cast("buffer", "flush"))
+		require.NoError(t, a.Shutdown(t.Context()))
+		require.Less(t, time.Since(began), 13*recordTime)
+		require.EqualValues(t, 8, a.recorded.Load())
+	})
+}
+
+// Each cast arrives while the work for the previous one is in progress, although no service is overloaded.
+func TestDrainEndsIfSteadyWorkOverlaps(t *testing.T) {
+	withAudited(t, "methods", time.Minute, func(t *testing.T, a *auditedNode) {
+		a.serveWork(t, "first", func() { _ = a.cast("audit", "record") })
+		a.castEvery(recordTime*3/2, "first")
+		require.Less(t, a.stop(t), reportTime+20*recordTime)
+	})
 }

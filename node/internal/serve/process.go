@@ -31,7 +31,8 @@ type serviceProcess struct {
 
 	mu       sync.Mutex
 	schedule schedule
-	received int64 // number of calls and messages received
+	pressure pressure // only used during a drain
+	received int64    // number of calls and messages received
 	streams  map[*stream]struct{}
 	latest   map[gen.PID]*stream // the stream, if any, that each caller's most recent call opened; see CallTimedOut
 	pools    map[*method]*pool   // for the functions that have dedicated workers
@@ -57,12 +58,12 @@ func (s *service) newProcess() *serviceProcess {
 
 // accept starts or queues a task. It returns false if the queue is full.
 func (s *serviceProcess) accept(t *task) bool {
+	t.round = s.roundOf(t)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.received++
 	delete(s.latest, t.from())
 	t.alone = s.schedule.running == 0
-	t.round = s.registry.roundOf(t)
 	if !s.schedule.add(t) {
 		return false
 	}

@@ -53,7 +53,7 @@ type Registry struct {
 	rejected atomic.Uint64
 	shutdown atomic.Pointer[error] // the argument of InterruptStreams; nil until that is called
 	drains   atomic.Int32          // number of Drain calls in progress
-	cutoff   atomic.Bool           // a drain has finished the earlier work, so new tasks are late
+	cutoff   atomic.Bool           // a drain has finished the earlier work, so new tasks are late unless they are passed on
 
 	mu    sync.Mutex
 	all   map[*serviceProcess]struct{}

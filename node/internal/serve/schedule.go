@@ -81,6 +81,12 @@ func (t *task) conn() *peers.Conn {
 	return t.message.Conn
 }
 
+// isLocal reports whether the sender runs on this node.
+func (t *task) isLocal() bool {
+	c := t.conn()
+	return c == nil || c.IsSelf()
+}
+
 // from returns the sender's pid.
 func (t *task) from() gen.PID {
 	if t.call != nil {
