@@ -66,42 +66,81 @@ func (r *Reader) inetText(t reflect.Type) (string, bool) {
 	return netip.AddrPortFrom(addr, uint16(n)).String(), ok && n == int64(uint16(n))
 }
 
+// entryCounts counts the entries of a list that is read as a property list. It is zero for a map.
+type entryCounts struct {
+	pairs   int // {Key, Value}
+	flags   int // atoms, except for nil, undefined and null, which any list may have in place of a value
+	tuples  int // other tuples, which may be properties or records
+	keyless int // all other terms
+}
+
+// isOtherList reports whether nothing suggests a property list, as in a string or a list of records.
+func (c entryCounts) isOtherList() bool { return c.pairs+c.flags == 0 && c.tuples+c.keyless > 0 }
+
+// mayIgnoreKeyless reports whether the terms without a key are stray entries, and not the data, as in [ok, #{id => 1}].
+// They are if another entry has set a field. Any atom is a valid key for a target that takes all keys, so it needs a pair.
+func (c entryCounts) mayIgnoreKeyless(hasSetField, takesAllKeys bool) bool {
+	if c.keyless == 0 || hasSetField {
+		return true
+	}
+	return takesAllKeys && c.pairs > 0
+}
+
 // eachProperty implements eachPair for a list, by the rules of Erlang's proplists module. An atom stands for {Atom, true}.
-// A tuple that isn't a pair is the value of its first element, as for proplists:lookup/2, and other terms are ignored. A
-// list that has only such tuples and other terms, such as a string or a list of records, is refused.
-func (r *Reader) eachProperty(t reflect.Type, f func(key int) error) error {
+// A tuple that isn't a pair is the value of its first element, as for proplists:lookup/2. Other terms are skipped, and the
+// caller decides whether that is acceptable.
+func (r *Reader) eachProperty(t reflect.Type, f func(key int) error) (entryCounts, error) {
 	at := r.in.Offset()
-	var hasEntry, hasProperty, hasIgnored bool
+	var counts entryCounts
 	err := r.eachElement(t, func(int, int) error {
-		entry, isAtom := r.in.Offset(), r.IsAtom()
+		entry := r.in.Offset()
 		size, _ := r.tupleSize()
 		key := r.in.Offset()
-		hasEntry, hasProperty = true, hasProperty || isAtom || size == 2
 		switch {
 		case size == 2:
+			counts.pairs++
 			return f(key)
-		case size == 0 && !isAtom:
-			r.in.Seek(entry)
+		case size > 0:
+			counts.tuples++
+			first := r.encodedAt(key)
+			whole := r.encodedAt(entry)
+			return r.readAsPair(key, first, whole, f)
+		}
+		r.in.Seek(entry)
+		if !r.IsAtom() {
+			counts.keyless++
 			r.skip()
-			hasIgnored = true
 			return nil
 		}
-		r.skip()
-		pair, value := slices.Clip(r.buf[key:r.in.Offset()]), []byte{tagSmallAtomUTF8, 4, 't', 'r', 'u', 'e'}
-		if !isAtom {
-			r.in.Seek(entry)
-			r.skip()
-			value = r.buf[entry:r.in.Offset()]
+		if !r.isNull() {
+			counts.flags++
 		}
-		if r.in.Err() != nil {
-			return nil
-		}
-		return r.readFrom(append(pair, value...), func() error { return f(key) })
+		return r.readAsPair(key, r.encodedAt(key), encodedTrue, f)
 	})
-	if hasEntry && !hasProperty || err == nil && hasIgnored && r.strict {
-		return r.mismatch(at, t)
+	if counts.isOtherList() {
+		return counts, r.mismatch(at, t)
 	}
-	return err
+	if err == nil && r.strict && counts.keyless > 0 {
+		return counts, r.mismatch(at, t)
+	}
+	return counts, err
+}
+
+var encodedTrue = []byte{tagSmallAtomUTF8, 4, 't', 'r', 'u', 'e'}
+
+// encodedAt rewinds to an offset, skips the term there, and returns its bytes.
+func (r *Reader) encodedAt(at int) []byte {
+	r.in.Seek(at)
+	r.skip()
+	return r.buf[at:r.in.Offset()]
+}
+
+// readAsPair calls f with a key and a value in place of the input. at is the key's offset in the real input.
+func (r *Reader) readAsPair(at int, key, value []byte, f func(key int) error) error {
+	if r.in.Err() != nil {
+		return nil
+	}
+	return r.readFrom(slices.Concat(key, value), func() error { return f(at) })
 }
 
 // readFrom calls read with b in place of the input.

@@ -100,6 +100,34 @@ func TestRefusedErlangValuesSayWhatToSend(t *testing.T) {
 	}
 }
 
+func TestOtherListsAreNotReadAsPropertyLists(t *testing.T) {
+	type withRest struct {
+		Name string
+		Rest Map `etf:",rest"`
+	}
+	for _, in := range []string{
+		`[ok, #{name => <<"x">>}]`, `[#{name => <<"x">>}, nil]`, `[ok, 1, 2]`, `[<<"a">>, true]`, `[[{limit,1}], ok]`,
+		`[{user,1,2}, undefined]`, `[{}, ok]`,
+	} {
+		for _, target := range []any{new(searchOptions), new(*searchOptions), new(withRest), new(map[string]any), new(url.URL)} {
+			require.ErrorContains(t, fromErlang(t, in, target), "doesn't fit", "%s into %T", in, target)
+		}
+	}
+	require.ErrorContains(t, fromErlang(t, `[#{limit => 1}, {error, timeout}]`, new(searchOptions)), "doesn't fit")
+
+	for in, want := range map[string]searchOptions{
+		`[]`: {}, `[other]`: {}, `[nil]`: {}, `[{other,1}]`: {}, `[binary, {raw,1,2,3}]`: {},
+		`[verbose, 7]`: {Verbose: true}, `[#{}, nil, {limit,5}]`: {Limit: 5},
+	} {
+		var got searchOptions
+		require.NoError(t, fromErlang(t, in, &got), in)
+		require.Equal(t, want, got, in)
+	}
+	var m map[string]int
+	require.NoError(t, fromErlang(t, `[7, {a,1}]`, &m))
+	require.Equal(t, map[string]int{"a": 1}, m)
+}
+
 func TestURLAcceptsParsedURIsAndItsOwnFields(t *testing.T) {
 	for in, want := range map[string]string{
 		// These are results of uri_string:parse/1.

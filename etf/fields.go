@@ -346,7 +346,7 @@ func (info *structInfo) decodeMap(r *Reader, v reflect.Value) error {
 	keys := keySet{seen: make([]bool, len(info.fields))}
 	var rest Map
 	isOtherStruct := false
-	err := r.eachPair(v.Type(), func(offset int) error {
+	entries, err := r.eachPair(v.Type(), func(offset int) error {
 		key := r.in.Offset()
 		i, isModule := info.readKey(r)
 		switch {
@@ -388,6 +388,9 @@ func (info *structInfo) decodeMap(r *Reader, v reflect.Value) error {
 		return r.mismatch(at, v.Type())
 	}
 	if err == nil && r.in.Err() == nil {
+		if !entries.mayIgnoreKeyless(slices.Contains(keys.seen, true), info.rest != nil) {
+			return r.mismatch(at, v.Type())
+		}
 		err = info.check(r, v, at, &keys, wrapper)
 	}
 	if err != nil || info.rest == nil {

@@ -48,8 +48,9 @@ import (
 // and maps are replaced, not merged. An association that Ecto has not loaded is an error, so preload it or leave out
 // the field.
 //
-// A keyword list may be any property list, as in Erlang's proplists module: an atom stands for {Atom, true}, and terms
-// without a key are ignored, provided that the list has an atom or a pair as well.
+// A keyword list may be any property list, as in Erlang's proplists module, where an atom stands for {Atom, true}. Terms
+// without a key are ignored if another entry sets a field of the struct, or, for a map or a rest field, if the list has a
+// pair. Otherwise they are an error, as in [:ok, %{name: "x"}]. So is a list of records.
 //
 // A struct that keeps data in unexported fields (see [Marshal]) rejects the keys of these fields. If a struct uses a field
 // such as Valid to distinguish values from NULL, the key of that field is required. An Elixir struct must have at least one
@@ -504,8 +505,9 @@ func newMapDecoder(t reflect.Type) decodeFunc {
 	}
 	return func(r *Reader, v reflect.Value) error {
 		out := reflect.MakeMap(t)
+		at := r.in.Offset()
 		tag, _, _ := r.in.Peek2()
-		err := r.eachPair(t, func(int) error {
+		entries, err := r.eachPair(t, func(int) error {
 			k, err := r.mapKeyOf(t, key())
 			switch {
 			case err != nil || r.in.Err() != nil:
@@ -526,6 +528,9 @@ func newMapDecoder(t reflect.Type) decodeFunc {
 		})
 		if err != nil || r.in.Err() != nil {
 			return err
+		}
+		if !entries.mayIgnoreKeyless(false, true) {
+			return r.mismatch(at, t)
 		}
 		v.Set(out)
 		return nil
@@ -610,14 +615,14 @@ func (r *Reader) mapKeyOf(t reflect.Type, decode decodeFunc) (reflect.Value, err
 
 // eachPair is like eachElement for a map or property list. f decodes one key and its value. It receives the key's offset
 // in the input, which it can only use after it has returned; see readFrom.
-func (r *Reader) eachPair(t reflect.Type, f func(key int) error) error {
+func (r *Reader) eachPair(t reflect.Type, f func(key int) error) (entryCounts, error) {
 	at := r.in.Offset()
 	switch r.in.Uint8() {
 	case tagMap:
-		return r.each("map", int(r.in.Uint32()), 2, func(int, int) error { return f(r.in.Offset()) })
+		return entryCounts{}, r.each("map", int(r.in.Uint32()), 2, func(int, int) error { return f(r.in.Offset()) })
 	case tagList, tagNil:
 		r.in.Seek(at)
 		return r.eachProperty(t, f)
 	}
-	return r.mismatch(at, t)
+	return entryCounts{}, r.mismatch(at, t)
 }
