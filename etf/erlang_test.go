@@ -151,6 +151,30 @@ func TestURLAcceptsParsedURIsAndItsOwnFields(t *testing.T) {
 	}
 }
 
+func TestDecodingAURIKeepsItsHost(t *testing.T) {
+	const elixir = `#{'__struct__' => 'Elixir.URI', `
+	for in, want := range map[string]url.URL{
+		elixir + `scheme => "https", host => "example.com", port => 443, path => "api/v1"}`: {Scheme: "https", Host: "example.com", Path: "/api/v1"},
+
+		elixir + `host => "h", port => 8, path => "0/a"}`:       {Host: "h:8", Path: "/0/a"},
+		elixir + `host => "h", path => "@other"}`:               {Host: "h", Path: "/@other"},
+		elixir + `scheme => "file", host => "", path => "//a"}`: {Scheme: "file", Path: "//a"},
+		elixir + `host => "fe80::1%25eth0"}`:                    {Host: "[fe80::1%eth0]"},
+	} {
+		var u url.URL
+		require.NoError(t, fromErlang(t, in, &u), in)
+		require.Equal(t, want, u, in)
+	}
+	for _, parts := range []string{
+		`host => "h", userinfo => "other/"`, `host => "h", userinfo => "other#"`, `host => "h@other"`, `host => "other/h"`,
+		`host => "h", port => "8@other"`, `host => "h", scheme => "http://other/"`,
+		`scheme => "http", path => "//other/a"`, `path => "http://other/a"`,
+	} {
+		require.ErrorContains(t, fromErlang(t, elixir+parts+`}`, new(url.URL)), "doesn't fit", parts)
+		require.ErrorContains(t, fromErlang(t, `#{query => "q", `+parts+`}`, new(url.URL)), "doesn't fit", parts)
+	}
+}
+
 func TestCalendarOption(t *testing.T) {
 	type times struct {
 		_     struct{}       `etf:"tuple"`

@@ -59,47 +59,96 @@ func decodeURL(r *Reader, v reflect.Value) error {
 }
 
 func storeURL(v reflect.Value, term any) error {
-	var text string
-	if _, isMap := term.(Map); isMap || Convert(term, &text) != nil {
-		var uri parsedURI
-		if err := Convert(term, &uri); err != nil {
-			return err
-		}
-		if uri.Module != "" && uri.Module != moduleURI {
-			return valueErrorf("not a URI")
-		}
-		text = uri.text()
-	}
-	u, err := url.Parse(text)
+	u, err := urlOf(term)
 	if err == nil {
 		v.Set(reflect.ValueOf(*u))
 	}
 	return err
 }
 
+// urlOf converts text or a parsed URI.
+func urlOf(term any) (*url.URL, error) {
+	if _, isMap := term.(Map); !isMap {
+		var text string
+		if Convert(term, &text) == nil {
+			return url.Parse(text)
+		}
+	}
+	var uri parsedURI
+	if err := Convert(term, &uri); err != nil {
+		return nil, err
+	}
+	if uri.Module != "" && uri.Module != moduleURI {
+		return nil, valueErrorf("not a URI")
+	}
+	u, err := url.Parse(uri.text())
+	if err != nil {
+		return nil, err
+	}
+	// A delimiter in the wrong part, such as a slash in the userinfo, would make something else the host.
+	if host, _ := url.PathUnescape(uri.hostAndPort()); u.Host != host {
+		return nil, valueErrorf("the parts of the URI don't have the host %q", host)
+	}
+	return u, nil
+}
+
+// hasAuthority reports whether the text of the URI has a part that starts with "//".
+func (u parsedURI) hasAuthority() bool {
+	if u.Host == nil {
+		return false
+	}
+	if *u.Host != "" || u.Module != moduleURI {
+		return true
+	}
+	return u.Scheme != "" && strings.HasPrefix(u.Path, "//") // without the empty host, the path would supply one
+}
+
+// hostAndPort returns the text for the Host field of a url.URL.
+func (u parsedURI) hostAndPort() string {
+	if !u.hasAuthority() {
+		return ""
+	}
+	host := *u.Host
+	if strings.Count(host, ":") > 1 && host[0] != '[' {
+		host = "[" + host + "]"
+	}
+	if u.Port == "" || u.hasImpliedPort() {
+		return host
+	}
+	return host + ":" + u.Port
+}
+
+// hasImpliedPort reports whether the port is left out of the text. Elixir fills in the scheme's port, but Erlang doesn't.
+func (u parsedURI) hasImpliedPort() bool {
+	if u.Module != moduleURI {
+		return false
+	}
+	switch u.Port {
+	case "80":
+		return u.Scheme == "http"
+	case "443":
+		return u.Scheme == "https"
+	}
+	return u.Port == "0"
+}
+
 // text returns the text of a URI, as URI.to_string and uri_string:recompose/1 do.
 func (u parsedURI) text() string {
-	text, isElixir := u.Path, u.Module == moduleURI
-	if u.Host != nil && (*u.Host != "" || !isElixir) {
-		host := *u.Host
-		if strings.Count(host, ":") > 1 && host[0] != '[' {
-			host = "[" + host + "]"
-		}
-		if u.Userinfo != "" {
-			host = u.Userinfo + "@" + host
-		}
-		isDefault := u.Port == "0" || u.Port == "80" && u.Scheme == "http" || u.Port == "443" && u.Scheme == "https"
-		if u.Port != "" && !(isElixir && isDefault) {
-			host += ":" + u.Port
-		}
-		if text != "" && text[0] != '/' && !isElixir {
-			text = "/" + text
-		}
-		text = "//" + host + text
-	}
+	var text string
 	if u.Scheme != "" {
-		text = u.Scheme + ":" + text
+		text = u.Scheme + ":"
 	}
+	if u.hasAuthority() {
+		text += "//"
+		if u.Userinfo != "" {
+			text += u.Userinfo + "@"
+		}
+		text += u.hostAndPort()
+		if u.Path != "" && u.Path[0] != '/' {
+			text += "/"
+		}
+	}
+	text += u.Path
 	if u.Query != "" {
 		text += "?" + u.Query
 	}
