@@ -28,6 +28,11 @@ type searchOptions struct {
 	Inner   *searchOptions
 }
 
+type loanRecord struct {
+	_    struct{} `etf:"tuple=loan"`
+	Days int
+}
+
 func TestAcceptsErlangValues(t *testing.T) {
 	day := time.Date(2026, 2, 3, 0, 0, 0, 0, time.UTC)
 	at := day.Add(4*time.Hour + 5*time.Minute + 6*time.Second)
@@ -90,6 +95,10 @@ func TestRefusedErlangValuesSayWhatToSend(t *testing.T) {
 		{`[verbose, {limit,1,2}]`, new(searchOptions), "limit: {:limit, 1, 2} doesn't fit int"},
 		{`[limit]`, new(searchOptions), "limit: true doesn't fit int"},
 		{`[{limit,1}, verbos]`, DisallowMisspelledFields(new(searchOptions)), "unknown key verbos: did you mean verbose?"},
+		{`[{"limt",1}]`, DisallowMisspelledFields(new(searchOptions)), `unknown key ~c"limt": did you mean limit?`},
+		{`#{["li", <<"mt">>] => 1}`, DisallowMisspelledFields(new(searchOptions)), "did you mean limit?"},
+		{`{user,1,2}`, new(loanRecord), "doesn't start with the atom loan"},
+		{`{loan,1,2}`, new(loanRecord), "has 3 elements, but etf.loanRecord needs 2"},
 		{`[{limit,1}, other]`, DisallowUnknownFields(new(searchOptions)), "unknown key other"},
 		{`[verbose, 7]`, DisallowUnknownFields(new(searchOptions)), "doesn't fit"},
 		{`#{'__struct__' => 'Elixir.Date', year => 2026}`, new(url.URL), "doesn't fit"},
@@ -98,6 +107,15 @@ func TestRefusedErlangValuesSayWhatToSend(t *testing.T) {
 	} {
 		require.ErrorContains(t, fromErlang(t, tt.in, tt.target), tt.want, tt.in)
 	}
+}
+
+func TestSpellingIsCheckedForAllFormsOfKeys(t *testing.T) {
+	var got searchOptions
+	require.NoError(t, fromErlang(t, `[{"comment",1}, {[1.5],2}, {7,3}, {"limit",5}]`, DisallowMisspelledFields(&got)))
+	require.Equal(t, searchOptions{Limit: 5}, got)
+
+	fromOTP25 := []byte{Version, tagMap, 0, 0, 0, 1, tagAtomLatin1, 0, 4, 'l', 'i', 'm', 't', tagSmallInteger, 1}
+	require.ErrorContains(t, Unmarshal(fromOTP25, DisallowMisspelledFields(&got)), "did you mean limit?")
 }
 
 func TestOtherListsAreNotReadAsPropertyLists(t *testing.T) {

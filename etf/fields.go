@@ -416,15 +416,23 @@ func (info *structInfo) decodeTuple(r *Reader, v reflect.Value) error {
 		tags = 1
 	}
 	if want := len(info.fields) + tags; n != want {
-		return valueErrorf("%s has %d elements, but %[4]v needs %[3]d", describe(r.reread(at)), n, want, t)
+		if info.tagged && n > 0 && r.Term() != any(info.tag) {
+			return info.wrongTag(r, at)
+		}
+		return valueErrorf("%s has %d elements, but %v needs %d", describe(r.reread(at)), n, t, want)
 	}
 	return r.each("tuple", n, 1, func(i, _ int) error {
 		if i < tags {
 			if tag, ok := r.Term().(gen.Atom); !ok || tag != info.tag {
-				return valueErrorf("%s doesn't start with the atom %s of %v", describe(r.reread(at)), Format(info.tag), t)
+				return info.wrongTag(r, at)
 			}
 			return nil
 		}
 		return info.fields[i-tags].store(r, v)
 	})
+}
+
+// wrongTag returns the error for the tuple at the given offset, which is not the struct's record.
+func (info *structInfo) wrongTag(r *Reader, at int) error {
+	return valueErrorf("%s doesn't start with the atom %s of %v", describe(r.reread(at)), Format(info.tag), info.typ)
 }

@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"ergo.services/ergo/gen"
 
@@ -77,6 +78,11 @@ func (info *structInfo) misspelled(r *Reader, seen []bool) int {
 	case tag == tagBinary:
 		r.in.Uint8()
 		return info.near(string(r.in.Bytes(int(r.in.Uint32()))), seen)
+	case r.IsAtom():
+		return info.near(string(r.Atom()), seen)
+	}
+	if name, ok := r.chardata(utf8.MaxRune); ok {
+		return info.near(string(name), seen)
 	}
 	return -1
 }
