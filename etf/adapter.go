@@ -48,7 +48,7 @@ func storeTerm(store func(v reflect.Value, term any) error) decodeFunc {
 	return func(r *Reader, v reflect.Value) error {
 		term := r.Term()
 		if r.in.Err() == nil && store(v, term) != nil {
-			return mismatch(term, v.Type())
+			return r.misfit(term, v.Type())
 		}
 		return nil
 	}

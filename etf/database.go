@@ -80,7 +80,7 @@ func (c column) store(r *Reader, v reflect.Value) error {
 			return nil
 		}
 	}
-	return mismatch(term, v.Type())
+	return r.misfit(term, v.Type())
 }
 
 // scan passes a term to the Scan method of v.

@@ -51,6 +51,7 @@ type Reader struct {
 	mapKey        bool // a key of a Go map is being read
 	strict        bool // see DisallowUnknownFields
 	checkSpelling bool // see DisallowMisspelledFields
+	erlangSyntax  bool // see WithErlangSyntax
 	isDecimal     bool // the current field is tagged "decimal", so a number may be decoded into a string
 
 	// wrapper is set if the next struct is decoded on behalf of another type: it is pgtype.Point, for example, while the

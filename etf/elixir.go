@@ -250,7 +250,7 @@ func decodeDuration(r *Reader, v reflect.Value) error {
 	} else if n, ok := r.int(); ok {
 		milliseconds = n
 	} else {
-		return mismatch(r.Term(), v.Type())
+		return r.misfit(r.Term(), v.Type())
 	}
 	if milliseconds >= math.MaxInt64/int64(time.Millisecond) || milliseconds <= math.MinInt64/int64(time.Millisecond) {
 		return valueErrorf("%d milliseconds don't fit %v", milliseconds, v.Type())

@@ -60,6 +60,9 @@ func TestAcceptsErlangValues(t *testing.T) {
 		{`[{raw,1,2,3}, other, 7, {}, {"limit",5}]`, searchOptions{Limit: 5}},
 		{`[a, {b,false}, b, nil]`, map[string]bool{"a": true, "b": false, "nil": true}},
 		{`[a, {b,[c]}]`, map[string]any{"a": true, "b": []any{Atom("c")}}},
+		{`#{name => "Ada"}`, map[string]any{"name": []any{int64('A'), int64('d'), int64('a')}}},
+		{`#{name => "Ada"}`, map[string]string{"name": "Ada"}},
+		{`[<<"größe">>, <<"größe"/utf8>>, undefined]`, []string{"gr\xf6\xdfe", "größe", ""}},
 		{`[a]`, struct {
 			Rest Map `etf:",rest"`
 		}{Map{{Atom("a"), atomTrue}}}},
@@ -106,6 +109,26 @@ func TestRefusedErlangValuesSayWhatToSend(t *testing.T) {
 		{`#{host => "h", port => web}`, new(url.URL), "doesn't fit"},
 	} {
 		require.ErrorContains(t, fromErlang(t, tt.in, tt.target), tt.want, tt.in)
+	}
+}
+
+func TestErrorsInErlangSyntax(t *testing.T) {
+	for _, tt := range []struct {
+		in     string
+		target any
+		want   string
+	}{
+		{`{loan,"14"}`, new(loanRecord), `days: "14" doesn't fit int`},
+		{`{loan,#{days => <<"14">>}}`, new(loanRecord), `days: #{days => <<"14">>} doesn't fit int`},
+		{`{loan,undefined}`, new(loanRecord), `days: undefined doesn't fit int; use *int for a value that may be undefined`},
+		{`{user,a,b}`, new(loanRecord), `{user,a,b} doesn't start with the atom loan of etf.loanRecord`},
+		{`{loan,a,b}`, new(loanRecord), `{loan,a,b} has 3 elements, but etf.loanRecord needs 2`},
+		{`[{"limt",1}]`, DisallowMisspelledFields(new(searchOptions)), `unknown key "limt": did you mean limit?`},
+		{`#{<<"x">> => 1}`, DisallowUnknownFields(new(searchOptions)), `unknown key <<"x">>`},
+		{`#{{a,[]} => 1}`, new(map[any]int), `{a,[]} can't be the key of a Go map; use etf.Map`},
+		{`[{a,b}]`, new(netip.Addr), `[{a,b}] doesn't fit netip.Addr`},
+	} {
+		require.EqualError(t, fromErlang(t, tt.in, WithErlangSyntax(tt.target)), "etf: "+tt.want, tt.in)
 	}
 }
 

@@ -368,7 +368,7 @@ func (info *structInfo) decodeMap(r *Reader, v reflect.Value) error {
 			rest = append(rest, Pair{r.Term(), r.Term()})
 		case r.strict && i < 0:
 			r.in.Seek(key)
-			return info.unknown(r.Term())
+			return info.unknown(r, r.Term())
 		case i < 0 && info.hasHiddenData():
 			r.in.Seek(key)
 			var name string
@@ -389,7 +389,7 @@ func (info *structInfo) decodeMap(r *Reader, v reflect.Value) error {
 	}
 	if err == nil && r.in.Err() == nil {
 		if !entries.mayIgnoreKeyless(slices.Contains(keys.seen, true), info.rest != nil) {
-			return r.mismatch(at, v.Type())
+			return r.mismatch(at, cmp.Or(wrapper, v.Type()))
 		}
 		err = info.check(r, v, at, &keys, wrapper)
 	}
@@ -419,7 +419,7 @@ func (info *structInfo) decodeTuple(r *Reader, v reflect.Value) error {
 		if info.tagged && n > 0 && r.Term() != any(info.tag) {
 			return info.wrongTag(r, at)
 		}
-		return valueErrorf("%s has %d elements, but %v needs %d", describe(r.reread(at)), n, t, want)
+		return valueErrorf("%s has %d elements, but %v needs %d", r.describe(r.reread(at)), n, t, want)
 	}
 	return r.each("tuple", n, 1, func(i, _ int) error {
 		if i < tags {
@@ -434,5 +434,5 @@ func (info *structInfo) decodeTuple(r *Reader, v reflect.Value) error {
 
 // wrongTag returns the error for the tuple at the given offset, which is not the struct's record.
 func (info *structInfo) wrongTag(r *Reader, at int) error {
-	return valueErrorf("%s doesn't start with the atom %s of %v", describe(r.reread(at)), Format(info.tag), info.typ)
+	return valueErrorf("%s doesn't start with the atom %s of %v", r.describe(r.reread(at)), Format(info.tag), info.typ)
 }

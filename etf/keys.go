@@ -53,7 +53,7 @@ func (info *structInfo) check(r *Reader, v reflect.Value, at int, keys *keySet, 
 			r.in = end // start from the end, because Seek can only move backward
 			r.in.Seek(at)
 			if i := info.misspelled(r, keys.seen); i >= 0 {
-				return unknownKey(r.reread(at), string(info.fields[i].name))
+				return r.unknownKey(r.reread(at), string(info.fields[i].name))
 			}
 		}
 		r.in = end
@@ -105,7 +105,7 @@ func (k *keySet) missing(r *Reader, name gen.Atom) error {
 	end := r.in
 	for _, at := range k.offsets() {
 		r.in = end // start from the end, because Seek can only move backward
-		ignored = append(ignored, keyText(r.reread(at)))
+		ignored = append(ignored, r.keyText(r.reread(at)))
 	}
 	return valueErrorf("missing key %s; unknown: %s", string(name), strings.Join(ignored, ", "))
 }
@@ -133,27 +133,27 @@ func (info *structInfo) names() []string {
 }
 
 // unknown returns the error for a key that matches no field.
-func (info *structInfo) unknown(key any) error {
+func (info *structInfo) unknown(r *Reader, key any) error {
 	var name string
 	_ = Convert(key, &name) // name stays empty if the key isn't text
-	return unknownKey(key, nearest.Word(name, info.names()))
+	return r.unknownKey(key, nearest.Word(name, info.names()))
 }
 
 // unknownKey returns the error for an unknown key. near is the key that may have been meant, or empty.
-func unknownKey(key any, near string) error {
+func (r *Reader) unknownKey(key any, near string) error {
 	hint := ""
 	if near != "" {
 		hint = ": did you mean " + near + "?"
 	}
-	return valueErrorf("unknown key %s%s", keyText(key), hint)
+	return valueErrorf("unknown key %s%s", r.keyText(key), hint)
 }
 
 // keyText formats a key for an error message. Atoms appear without a colon, as in %{key: value}.
-func keyText(key any) string {
+func (r *Reader) keyText(key any) string {
 	if a, ok := key.(gen.Atom); ok {
 		return string(a)
 	}
-	return describe(key)
+	return r.describe(key)
 }
 
 // readKey reads a map key and returns the index of its field, or -1. isModule reports whether the key is __struct__.

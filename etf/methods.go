@@ -214,7 +214,7 @@ func decodeText(t reflect.Type, plain decodeFunc) decodeFunc {
 		start := *r
 		if isStruct && r.isNull() {
 			*r = start
-			return mismatch(r.Term(), t)
+			return r.misfit(r.Term(), t)
 		}
 		read := r.text
 		if isStruct {
@@ -236,7 +236,7 @@ func decodeText(t reflect.Type, plain decodeFunc) decodeFunc {
 		}
 		*r = start
 		if isStruct || ok && (t.Kind() != reflect.Array || t.Len() != len(text) || isMeantAsText(text)) {
-			return &ValueError{What: mismatch(r.Term(), t).What, Err: err}
+			return &ValueError{What: r.misfit(r.Term(), t).What, Err: err}
 		}
 		return plain(r, v)
 	}

@@ -9,8 +9,14 @@ import (
 	"ergo.services/ergo/gen"
 )
 
+// WithErlangSyntax returns a target for [Unmarshal], [Convert] and remote calls that stores the term in the value that v
+// points to. Its errors show terms in Erlang's syntax instead of Elixir's.
+func WithErlangSyntax(v any) any { return &erlangTarget{v} }
+
+type erlangTarget struct{ value any }
+
 // mismatch returns the error for a term that doesn't fit t. The term starts at the given offset.
-func (r *Reader) mismatch(at int, t reflect.Type) error { return mismatch(r.reread(at), t) }
+func (r *Reader) mismatch(at int, t reflect.Type) error { return r.misfit(r.reread(at), t) }
 
 // reread rewinds to the given offset and decodes the term there, for use in an error message.
 func (r *Reader) reread(at int) any {
@@ -18,18 +24,23 @@ func (r *Reader) reread(at int) any {
 	return r.Term()
 }
 
-func mismatch(term any, t reflect.Type) *ValueError {
-	return valueErrorf("%s doesn't fit %v%s", describe(term), t, remedy(term, t))
+// misfit is like mismatch for a term that has already been decoded.
+func (r *Reader) misfit(term any, t reflect.Type) *ValueError {
+	return valueErrorf("%s doesn't fit %v%s", r.describe(term), t, r.remedy(term, t))
 }
 
-// describe prints a term in Elixir syntax, which most callers are familiar with.
-func describe(term any) string {
+// describe prints a term for an error message. The default is Elixir's syntax, which most callers are familiar with.
+func (r *Reader) describe(term any) string {
+	const maxLength = 80
+	if r.erlangSyntax {
+		return FormatLimit(term, maxLength)
+	}
 	if m, ok := term.(Map); ok {
 		if text := literal(m); text != "" {
 			return text
 		}
 	}
-	return FormatElixir(term, 80)
+	return FormatElixir(term, maxLength)
 }
 
 // literal formats a Decimal, a date or a time as an Elixir literal, even if the date or time is invalid. It returns "" for
@@ -63,11 +74,13 @@ func literal(m Map) string {
 }
 
 // remedy returns advice to add to the error for a term that doesn't fit t, or "" if there is none.
-func remedy(term any, t reflect.Type) string {
+func (r *Reader) remedy(term any, t reflect.Type) string {
 	m, _ := term.(Map)
 	switch module := m.module(); {
 	case isNull(term) && t.Kind() == reflect.Interface:
 		return "; use a pointer to a concrete type"
+	case isNull(term) && r.erlangSyntax:
+		return fmt.Sprintf("; use *%v for a value that may be %s", t, Format(term))
 	case isNull(term):
 		return fmt.Sprintf("; use *%v for a value that may be nil", t)
 	case module == moduleNotLoaded:

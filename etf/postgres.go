@@ -157,7 +157,7 @@ func decodeInterval(r *Reader, v reflect.Value) error {
 		Valid:        true,
 	}
 	if !fits {
-		return valueErrorf("%s is too long for %v", describe(r.reread(at)), v.Type())
+		return valueErrorf("%s is too long for %v", r.describe(r.reread(at)), v.Type())
 	}
 	v.Set(reflect.ValueOf(i).Convert(v.Type()))
 	return nil

@@ -102,6 +102,9 @@ func (r *Reader) store(v any) error {
 	case *spellingTarget:
 		r.checkSpelling = true
 		return r.store(target.value)
+	case *erlangTarget:
+		r.erlangSyntax = true
+		return r.store(target.value)
 	}
 	if target := reflect.ValueOf(v); target.Kind() != reflect.Pointer || target.IsNil() {
 		return valueErrorf("can't store a term in %T; pass a non-nil pointer", v)
@@ -180,7 +183,7 @@ func newKindDecoder(t reflect.Type) decodeFunc {
 	case reflect.Struct:
 		return newStructDecoder(t)
 	}
-	return func(r *Reader, v reflect.Value) error { return mismatch(r.Term(), v.Type()) }
+	return func(r *Reader, v reflect.Value) error { return r.misfit(r.Term(), v.Type()) }
 }
 
 // decodeTerm decodes into an interface or a term type.
@@ -201,7 +204,7 @@ func decodeTerm(r *Reader, v reflect.Value) error {
 		v.Set(value)
 		return nil
 	}
-	return mismatch(term, t)
+	return r.misfit(term, t)
 }
 
 func decodeBool(r *Reader, v reflect.Value) error {
@@ -210,7 +213,7 @@ func decodeBool(r *Reader, v reflect.Value) error {
 		v.SetBool(term == atomTrue)
 		return nil
 	default:
-		return mismatch(term, v.Type())
+		return r.misfit(term, v.Type())
 	}
 }
 
@@ -234,10 +237,10 @@ func (r *Reader) int() (n int64, ok bool) {
 func decodeInt(r *Reader, v reflect.Value) error {
 	n, ok := r.int()
 	if !ok {
-		return mismatch(r.Term(), v.Type())
+		return r.misfit(r.Term(), v.Type())
 	}
 	if v.OverflowInt(n) {
-		return mismatch(n, v.Type())
+		return r.misfit(n, v.Type())
 	}
 	v.SetInt(n)
 	return nil
@@ -247,19 +250,19 @@ func decodeUint(r *Reader, v reflect.Value) error {
 	var u uint64
 	if n, ok := r.int(); ok {
 		if n < 0 {
-			return mismatch(n, v.Type())
+			return r.misfit(n, v.Type())
 		}
 		u = uint64(n)
 	} else {
 		term := r.Term()
 		big, ok := term.(*big.Int)
 		if !ok || !big.IsUint64() {
-			return mismatch(term, v.Type())
+			return r.misfit(term, v.Type())
 		}
 		u = big.Uint64()
 	}
 	if v.OverflowUint(u) {
-		return mismatch(u, v.Type())
+		return r.misfit(u, v.Type())
 	}
 	v.SetUint(u)
 	return nil
@@ -279,13 +282,13 @@ func decodeFloat(r *Reader, v reflect.Value) error {
 		f = float64(term)
 	case *big.Int:
 		if f, _ = new(big.Float).SetInt(term).Float64(); math.IsInf(f, 0) {
-			return mismatch(term, v.Type())
+			return r.misfit(term, v.Type())
 		}
 	default:
-		return mismatch(term, v.Type())
+		return r.misfit(term, v.Type())
 	}
 	if v.OverflowFloat(f) {
-		return mismatch(f, v.Type())
+		return r.misfit(f, v.Type())
 	}
 	v.SetFloat(f)
 	return nil
@@ -299,7 +302,7 @@ func decodeBigInt(r *Reader, v reflect.Value) error {
 	case *big.Int:
 		n.Set(term)
 	default:
-		return mismatch(term, v.Type())
+		return r.misfit(term, v.Type())
 	}
 	return nil
 }
@@ -608,7 +611,7 @@ func (r *Reader) mapKeyOf(t reflect.Type, decode decodeFunc) (reflect.Value, err
 		}
 	}
 	if !k.Comparable() {
-		return k, valueErrorf("%s can't be the key of a Go map; use etf.Map", describe(r.reread(at)))
+		return k, valueErrorf("%s can't be the key of a Go map; use etf.Map", r.describe(r.reread(at)))
 	}
 	return k, nil
 }

@@ -206,7 +206,7 @@ func (n *Node) runExported(ctx context.Context, call kernel.Call, done func(kern
 
 // runFunction runs an exported function inside the middleware. err is the error from the function or a middleware.
 func (n *Node) runFunction(ctx context.Context, kind CallKind, call kernel.Call, f *kernel.Func) (o kernel.Outcome, err error) {
-	args, invalid := call.Arguments(f)
+	args, invalid := call.Arguments(f, n.cfg.NilAsUndefined)
 	info := CallInfo{Kind: kind, Name: f.Name, From: call.From}
 	value, err := n.invoke(ctx, info, &serve.ReflectCall{Function: f.Function, Args: args}, invalid)
 	return call.Outcome(value, err), err

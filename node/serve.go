@@ -217,14 +217,15 @@ func OnMessage[Msg any](handle func(context.Context, Msg)) ServeOption {
 // newServices returns the registry of the node's services.
 func (n *Node) newServices() *serve.Registry {
 	return serve.New(n.ctx, serve.Config{
-		Logger:     n.log,
-		Processes:  n.processes,
-		Runtime:    n.ergo,
-		Conn:       n.peers.Conn,
-		MaxStreams: n.cfg.MaxStreams,
-		MaxBytes:   n.cfg.maxUnread,
-		MaxMemory:  memory.Part(1, math.MaxInt),
-		Invoke:     n.invokeService,
+		Logger:       n.log,
+		Processes:    n.processes,
+		Runtime:      n.ergo,
+		Conn:         n.peers.Conn,
+		MaxStreams:   n.cfg.MaxStreams,
+		MaxBytes:     n.cfg.maxUnread,
+		MaxMemory:    memory.Part(1, math.MaxInt),
+		ErlangSyntax: n.cfg.NilAsUndefined,
+		Invoke:       n.invokeService,
 		RunHook: func(name string, f func()) error {
 			n.tasks.Add(1) // makes Shutdown wait until a hung hook has been logged
 			defer n.tasks.Done()

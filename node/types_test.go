@@ -86,3 +86,19 @@ func TestMisspelledKeysAreRejectedOnlyInRequests(t *testing.T) {
 	require.NoError(t, n.Send(t.Context(), gen.Atom("one"), similar))
 	require.Equal(t, event{Name: "sale"}, <-messages)
 }
+
+func TestNodeForErlangShowsArgumentsInErlangSyntax(t *testing.T) {
+	renew := func(_ context.Context, days int) (int, error) { return days, nil }
+	n := start(t, "a@127.0.0.1", freeport.Get(), func(cfg *Config) { cfg.NilAsUndefined = true })
+	require.NoError(t, Serve(n, "one", renew))
+	require.NoError(t, ServeMethods(n, "many", Methods{"renew(days)": renew}))
+	require.NoError(t, n.Export("a", "renew", renew))
+
+	days := map[gen.Atom]int{"days": 14}
+	const want = "#{days => 14} doesn't fit int"
+	require.ErrorContains(t, n.Call(t.Context(), gen.Atom("one"), days, etf.OK(nil)), want)
+	require.ErrorContains(t, n.Call(t.Context(), gen.Atom("many"), etf.Tuple{gen.Atom("renew"), days}, etf.OK(nil)), want)
+	var badarg *Exception
+	require.ErrorAs(t, n.RPC(t.Context(), n.Name(), "a", "renew", nil, days), &badarg)
+	require.Contains(t, etf.Format(badarg.Stack), want)
+}

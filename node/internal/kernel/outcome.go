@@ -23,13 +23,18 @@ func (c *Call) String() string {
 	return string(c.Module) + ":" + string(c.Function) + "/" + strconv.Itoa(len(c.Args))
 }
 
-// Arguments decodes the arguments for f.Call. If they have the wrong types, the error is a *process.Exception.
-func (c Call) Arguments(f *Func) ([]reflect.Value, error) {
+// Arguments decodes the arguments for f.Call. If they have the wrong types, the error is a *process.Exception, whose
+// text shows the terms in Erlang's syntax if erlangSyntax is set.
+func (c Call) Arguments(f *Func, erlangSyntax bool) ([]reflect.Value, error) {
 	args := make([]reflect.Value, 1, len(c.Args)+1)
 	err := process.Recover(func() error {
 		for i, arg := range c.Args {
 			v := reflect.New(f.Params[i])
-			if err := etf.Convert(arg, etf.DisallowMisspelledFields(v.Interface())); err != nil {
+			target := etf.DisallowMisspelledFields(v.Interface())
+			if erlangSyntax {
+				target = etf.WithErlangSyntax(target)
+			}
+			if err := etf.Convert(arg, target); err != nil {
 				return c.badarg(err)
 			}
 			args = append(args, v.Elem())

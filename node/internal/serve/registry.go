@@ -36,6 +36,8 @@ type Config struct {
 	MaxBytes   int // maximum bytes in each service's queue; also the maximum unread bytes of all streams combined
 	MaxMemory  int // bytes that the whole program may use
 
+	ErlangSyntax bool // decoding errors show terms in Erlang's syntax
+
 	// Invoke checks that the sender has permission, and then runs f through the middleware on the current goroutine.
 	// invalid is the error from decoding the request, if any. If it is not nil, Invoke must report it without using f.
 	Invoke func(ctx context.Context, call CallInfo, f Invocation, invalid error) (any, error)

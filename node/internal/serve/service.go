@@ -221,5 +221,8 @@ func (s *service) decodeMessage(b body, v any) error {
 	if s.strict {
 		v = etf.DisallowUnknownFields(v)
 	}
+	if s.registry.cfg.ErlangSyntax {
+		v = etf.WithErlangSyntax(v)
+	}
 	return process.Recover(func() error { return b.Decode(v) })
 }
