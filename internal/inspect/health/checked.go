@@ -86,35 +86,62 @@ func (r *rule) covers(n *Node) bool {
 	return r.area != "" && isPresent && (r.on == nil && !n.Foreign || r.on != nil && r.on(n))
 }
 
-// Checked returns a sentence that lists what was checked on all nodes, and one that lists what wasn't. notChecked is empty
-// if nothing was left out.
+// Checked returns a sentence that lists what was checked on all nodes, and text that lists what wasn't, or can't be judged
+// yet. notChecked is empty if nothing was left out.
 func Checked(c Cluster) (checked, notChecked string) {
 	v := newView(c)
+	early := excused(c)
 	var done, gaps []string
-	isPending := false
 	for _, r := range v.rules {
-		nodes := slices.DeleteFunc(slices.Clone(v.connected), func(n *Node) bool { return !r.covers(n) })
-		var lacking []string
-		var reason string
-		for _, n := range nodes {
-			if o := n.outcome(r.needs); o.State != Done {
-				lacking, reason = append(lacking, v.short[n.Name]), cmp.Or(reason, o.Reason)
-				isPending = isPending || o.State == Pending
-			}
-		}
-		if lacking != nil {
-			gaps = append(gaps, r.area+" on "+list(lacking)+" ("+reason+")")
-		} else if len(nodes) > 0 {
+		covered := v.coverage(&r)
+		isEarly := slices.ContainsFunc(early, func(p Problem) bool { return slices.Contains(r.kinds, p.Kind) })
+		switch {
+		case covered.isPending:
+			return "The nodes are responding, and are still being checked.", ""
+		case covered.lacking != nil:
+			gaps = append(gaps, r.area+" on "+list(covered.lacking)+" ("+covered.reason+")")
+		case covered.nodes > 0 && !isEarly:
 			done = append(done, r.area)
 		}
 	}
-	switch {
-	case isPending:
-		return "The nodes are responding, and are still being checked.", ""
-	case gaps != nil:
-		notChecked = Printable("Not checked: " + strings.Join(gaps, "; ") + ".")
+	var sentences []string
+	if gaps != nil {
+		sentences = append(sentences, "Not checked: "+strings.Join(gaps, "; ")+".")
 	}
-	return Printable(v.summary(done)), notChecked
+	if len(early) > 0 {
+		var texts []string
+		for _, p := range Merge(c, early) {
+			texts = append(texts, p.Text)
+		}
+		sentences = append(sentences, "Too early to judge, because nodes have started recently: "+strings.Join(texts, "; ")+".")
+	}
+	return Printable(v.summary(done)), Printable(strings.Join(sentences, " "))
+}
+
+// coverage describes how completely a rule has checked the nodes that it applies to.
+type coverage struct {
+	nodes     int
+	lacking   []string // the display names of the nodes on which a query isn't Done
+	reason    string   // the first reason for that
+	isPending bool     // one of those queries hasn't run yet
+}
+
+func (v *view) coverage(r *rule) (c coverage) {
+	for _, n := range v.connected {
+		if !r.covers(n) {
+			continue
+		}
+		c.nodes++
+		o := n.outcome(r.needs)
+		if o.State != Done {
+			c.lacking = append(c.lacking, v.short[n.Name])
+			c.reason = cmp.Or(c.reason, o.Reason)
+		}
+		if o.State == Pending {
+			c.isPending = true
+		}
+	}
+	return c
 }
 
 // summary describes which nodes are responding, and what was checked on them.
