@@ -40,8 +40,8 @@ type Hook struct {
 
 	SecretFile string // file with the webhook signing key; read for each request, so the key can be rotated
 
-	// Retries is the maximum number of retries per webhook request; 0 means 4, and negative means none. With the default of
-	// 4, problem and solved events are retried for at least five minutes.
+	// Retries is the number of retries per webhook request; 0 means 4, and negative means none. With 4 or more,
+	// problem and solved events are retried for at least five minutes.
 	Retries int
 }
 
@@ -111,12 +111,14 @@ func Split(text string) []string {
 // hookStart matches the start of a hook specification, including the preceding comma or newline.
 var hookStart = regexp.MustCompile(`(?:^|[\n,])[ \t]*(\*|` + strings.Join(eventjson.Selectable(), "|") + `)(:[^,/\s]+)?(,[^=\s]+)?=`)
 
+const unixShell = "/bin/sh"
+
 // shell returns the command that runs line in a shell.
 func shell(line string) []string {
 	if runtime.GOOS == "windows" {
 		return []string{"cmd", "/C", line}
 	}
-	return []string{"/bin/sh", "-c", line}
+	return []string{unixShell, "-c", line}
 }
 
 var looksLikeFilter = regexp.MustCompile(`^\s*(\*|[\w-]+)(:[^,/\s]*)?\s*(,\s*(\*|[\w-]+)(:[^,/\s]*)?\s*)*$`)

@@ -3,8 +3,11 @@ package hooks
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"os/exec"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +23,47 @@ func (h *activeHook) runProgram(ctx context.Context, ev eventjson.Event) (string
 	members := slices.DeleteFunc(h.runner.cfg.Hub.Members(), func(up events.NodeUp) bool { return up.Visitor })
 	env := append(program.Environ(), h.environment(ev, len(members))...)
 	return program.Program{Command: h.Command, Env: env, Stdin: h.input(ev, members), Timeout: h.Timeout}.Tail(ctx)
+}
+
+// warnIfNotInstalled logs a warning if the hook's program can't be found, which would otherwise first show when an event is
+// lost. It isn't an error, because the program may be installed later.
+func (h *activeHook) warnIfNotInstalled(ctx context.Context) {
+	if h.URL != "" {
+		return
+	}
+	if err := h.findProgram(ctx); err != nil {
+		h.log().Warn("hook can't run", "hook", h.Name, "error", err)
+	}
+}
+
+// firstCommand matches the first word of a command line, unless the shell would expand it.
+var firstCommand = regexp.MustCompile(`^([\w./][\w./-]*)(?:\s|$)`)
+
+// findProgram returns an error if the hook's program, or the first one that its shell would run, isn't installed.
+func (h *activeHook) findProgram(ctx context.Context) error {
+	_, err := exec.LookPath(h.Command[0])
+	isShell := len(h.Command) == 3 && h.Command[0] == unixShell && h.Command[1] == "-c"
+	if !isShell {
+		return err
+	}
+	if err != nil {
+		return fmt.Errorf("there is no shell at %s: use a webhook, or an image that has a shell", unixShell)
+	}
+	match := firstCommand.FindStringSubmatch(h.Command[2])
+	if match == nil {
+		return nil
+	}
+	name := match[1]
+	if strings.Contains(name, "/") {
+		_, err := exec.LookPath(name)
+		return err
+	}
+	// Only the shell knows its keywords and built-in commands.
+	err = program.Program{Command: shell("command -v " + name), Timeout: h.Timeout}.Run(ctx)
+	if _, isUnknown := errors.AsType[*exec.ExitError](err); isUnknown {
+		return fmt.Errorf("the shell can't find %s: install it, or give its full path", name)
+	}
+	return nil
 }
 
 // environment returns the GONODE_EVENT variables that are listed in docs/reference.md.

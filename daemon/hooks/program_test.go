@@ -295,3 +295,27 @@ func TestNumberOfConcurrentProgramsIsLimited(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 8, r.finish(t)[0].OK)
 }
+
+func TestHookThatCannotRunIsReportedAtStartup(t *testing.T) {
+	notExecutable := filepath.Join(t.TempDir(), "page")
+	require.NoError(t, os.WriteFile(notExecutable, nil, 0o600))
+	for _, c := range []struct {
+		command []string
+		want    string
+	}{
+		{[]string{"no-such-pager"}, "executable file not found"},
+		{shell("no-such-pager --key secret"), "the shell can't find no-such-pager"},
+		{shell(notExecutable + " --key secret"), "permission denied"},
+		{shell("cat"), ""},
+		{shell("cd / && ./page"), ""},
+		{shell("if true; then :; fi"), ""},
+		{shell("KEY=secret $PAGER"), ""},
+	} {
+		r := runHooks(t, t.Context(), Hook{Command: c.command})
+		r.finish(t)
+		log := r.log.String()
+		require.Equal(t, c.want != "", strings.Contains(log, "hook can't run"), log)
+		require.Contains(t, log, c.want)
+		require.NotContains(t, log, "secret")
+	}
+}

@@ -83,6 +83,7 @@ func (r *Runner) Run(ctx context.Context) error {
 		h.open = open
 		h.sub.Store(sub)
 		checkHub() // the hub may have closed already
+		workers.Go(func() { h.warnIfNotInstalled(ctx) })
 		for range h.Concurrency {
 			workers.Go(func() { h.work(ctx, sub) })
 		}

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -30,6 +31,8 @@ const (
 	maxResponse = 64 << 10        // read up to this much of a response body, so that the connection can be reused
 	minSecret   = 16              // bytes
 	maxSecret   = 1 << 20
+
+	noRetry = time.Duration(-1) // the delay after a failure that would only be repeated
 )
 
 // newClient returns a client that doesn't follow redirects, because a signed request is meant only for the configured
@@ -47,22 +50,23 @@ func newClient() *http.Client {
 
 // post sends ev to the webhook. It retries temporary failures with increasing delays.
 func (h *activeHook) post(ctx context.Context, ev eventjson.Event) error {
-	ev.Text = withoutMentions(ev.Text)
+	ev.Text = escapeForChat(ev.Text)
 	body := ev.JSON()
+	limit := h.retryLimit(ev)
 	pause := firstRetry
-	waiting, until := ctx, time.Time{}
-	if eventjson.IsProblem(ev.Kind) && h.Retries == DefaultRetries {
-		// A page must outlast a restart of the receiver. A shutdown doesn't wait for that, and makes one last attempt.
-		waiting, until = h.open, time.Now().Add(problemTime)
-	}
-	for attempt := 0; ; attempt++ {
+	for retries := 0; ; retries++ {
+		waiting := ctx
+		if retries >= limit.duringShutdown {
+			waiting = h.open // a shutdown ends the wait, and leaves one last attempt
+		}
 		h.pause.Wait(waiting) // wait if any worker has received a Retry-After header
 		after, err := h.attempt(ctx, ev, body)
 		if err == nil {
 			return nil
 		}
-		if after < 0 || attempt >= h.Retries && time.Now().After(until) || waiting.Err() != nil {
-			return fmt.Errorf("%w (attempt %d)", err, attempt+1)
+		failure := fmt.Errorf("%w (attempt %d)", err, retries+1)
+		if after == noRetry || limit.isReached(retries) || waiting.Err() != nil {
+			return failure
 		}
 		wait := max(after, pace.Jitter(pause))
 		pause = min(2*pause, maxRetry)
@@ -72,30 +76,60 @@ func (h *activeHook) post(ctx context.Context, ev eventjson.Event) error {
 			level = slog.LevelWarn
 		}
 		h.log().Log(ctx, level, "retrying hook", "hook", h.Name, "delay", wait, "error", err)
-		if pace.Sleep(waiting, wait); ctx.Err() != nil {
-			return fmt.Errorf("%w (attempt %d)", err, attempt+1)
+		pace.Sleep(waiting, wait)
+		if ctx.Err() != nil {
+			return failure
 		}
 	}
 }
 
-// mention matches the start of what Slack or Mattermost may take for a mention: <!channel>, <@U123>, an @ that begins a
-// word, and a character reference such as &#64;, which Mattermost decodes first. The @ in a node name is harmless.
-var mention = regexp.MustCompile(`<[!#@]|&#|&\w+;|\B@|_@`)
-
-var mentionEscaper = strings.NewReplacer("<", "&lt;", "&", "&amp;", "@", "@\u200b") // the last is a zero-width space
-
-// withoutMentions keeps text from the cluster from notifying the users of a chat. It leaves all other text unchanged.
-func withoutMentions(text string) string {
-	return mention.ReplaceAllStringFunc(text, mentionEscaper.Replace)
+// retryLimit says how long a request is retried.
+type retryLimit struct {
+	count          int       // retry this often,
+	until          time.Time // and at least until this time
+	duringShutdown int       // the number of retries that a shutdown waits for
 }
 
-// attempt sends one request. It returns the minimum delay before a retry, which is negative if a retry is pointless.
+// retryLimit returns the limit for a request that begins now.
+func (h *activeHook) retryLimit(ev eventjson.Event) retryLimit {
+	limit := retryLimit{count: h.Retries, duringShutdown: math.MaxInt}
+	if !eventjson.IsProblem(ev.Kind) || h.Retries < DefaultRetries {
+		return limit
+	}
+	// A page must outlast a restart of the receiver. A shutdown waits only for retries that the user has asked for.
+	limit.until = time.Now().Add(problemTime)
+	limit.duringShutdown = 0
+	if h.Retries > DefaultRetries {
+		limit.duringShutdown = h.Retries
+	}
+	return limit
+}
+
+func (l retryLimit) isReached(retries int) bool {
+	return retries >= l.count && time.Now().After(l.until)
+}
+
+// chatSyntax matches what Slack or Mattermost may take for a mention or a link, apart from their control characters: an @
+// that begins a word, and the bracket in [label](address). The @ in a node name is harmless.
+var chatSyntax = regexp.MustCompile(`\B@|_@|\]\(`)
+
+var (
+	syntaxBreaker  = strings.NewReplacer("@", "@\u200b", "]", "]\u200b") // adds a zero-width space
+	controlEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
+)
+
+// escapeForChat keeps text from the cluster from notifying the users of a chat, and from disguising a link.
+func escapeForChat(text string) string {
+	return controlEscaper.Replace(chatSyntax.ReplaceAllStringFunc(text, syntaxBreaker.Replace))
+}
+
+// attempt sends one request. It returns the minimum delay before a retry, or noRetry.
 func (h *activeHook) attempt(ctx context.Context, ev eventjson.Event, body []byte) (after time.Duration, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, h.Timeout, program.ErrTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, h.URL, bytes.NewReader(body))
 	if err != nil {
-		return -1, errors.New("invalid URL")
+		return noRetry, errors.New("invalid URL")
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", "gonode")
@@ -105,7 +139,7 @@ func (h *activeHook) attempt(ctx context.Context, ev eventjson.Event, body []byt
 	if h.SecretFile != "" {
 		key, err := readSecret(h.SecretFile)
 		if err != nil {
-			return -1, err
+			return noRetry, err
 		}
 		req.Header.Set("Gonode-Signature-256", Sign(key, body))
 	}
@@ -126,7 +160,7 @@ func (h *activeHook) checkResponse(resp *http.Response) (after time.Duration, er
 	case code == http.StatusTooManyRequests, code == http.StatusRequestTimeout, code >= 500:
 		return h.pause.Read(resp), refusal(resp, string(body))
 	}
-	return -1, refusal(resp, string(body))
+	return noRetry, refusal(resp, string(body))
 }
 
 // refusal returns an error with the start of a response. Error pages often repeat the URL, so it removes the parts of the

@@ -301,6 +301,27 @@ func TestRetriesOfProblemsEnd(t *testing.T) {
 	}
 }
 
+func TestMoreRetriesNeverGiveUpSooner(t *testing.T) {
+	for _, retries := range []int{4, 5, 10, 40} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &receiver{codes: []int{500}}
+			runInBubble(t, s, Hook{Events: Filter{"problem"}, Retries: retries}, func(r *fixture) {
+				r.hub.Publish(problem("problem", "1", "bad"))
+				time.Sleep(time.Hour)
+			})
+			require.Greater(t, len(s.times), retries)
+			require.GreaterOrEqual(t, s.times[len(s.times)-1].Sub(s.times[0]), problemTime, retries)
+		})
+	}
+}
+
+func TestShutdownWaitsForRetriesThatWereAskedFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		st, _ := postInBubble(t, &receiver{codes: []int{500}}, Hook{Events: Filter{"problem"}, Retries: 6}, problem("problem", "1", "bad"))
+		require.EqualValues(t, 6, st.Retries)
+	})
+}
+
 func TestHookCanSelectOnlyBadProblems(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, err := Parse("bad_problem:a@*=http://receiver/")
@@ -317,11 +338,13 @@ func TestHookCanSelectOnlyBadProblems(t *testing.T) {
 	})
 }
 
-func TestTextOfWebhookMentionsNobody(t *testing.T) {
+func TestTextOfWebhookHasNoMentionsOrDisguisedLinks(t *testing.T) {
 	for reason, want := range map[string]string{
-		"shop@all and <0.1.0> & <<1>>": "shop@all and <0.1.0> & <<1>>",
-		"<!channel> <!subteam^S1>":     "&lt;!channel> &lt;!subteam^S1>",
-		"<@U1> <#C1>":                  "&lt;@\u200bU1> &lt;#C1>",
+		"shop@all and <0.1.0> & <<1>>": "shop@all and &lt;0.1.0&gt; &amp; &lt;&lt;1&gt;&gt;",
+		"<https://a.example|runbook>":  "&lt;https://a.example|runbook&gt;",
+		"[runbook](https://a.example)": "[runbook]\u200b(https://a.example)",
+		"<!channel> <!subteam^S1>":     "&lt;!channel&gt; &lt;!subteam^S1&gt;",
+		"<@U1> <#C1>":                  "&lt;@\u200bU1&gt; &lt;#C1&gt;",
 		"@here a-@all _a_@channel":     "@\u200bhere a-@\u200ball _a_@\u200bchannel",
 		"&#64;all &commat;all &x;@all": "&amp;#64;all &amp;commat;all &amp;x;@\u200ball",
 	} {
