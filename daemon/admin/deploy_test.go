@@ -40,7 +40,7 @@ func TestAlertsUseExistingMetrics(t *testing.T) {
 	_, url := startWithAllMetrics(t)
 	known := collectLabels(scrape(t, url))
 	known["up"] = map[string][]string{"instance": nil, "job": nil} // Prometheus adds this metric and the next itself
-	known["ALERTS"] = map[string][]string{"alertname": nil, "alertstate": nil, "kind": health.Kinds(), "cluster": nil}
+	known["ALERTS"] = map[string][]string{"alertname": nil, "alertstate": nil, "kind": health.Kinds(), "cluster": nil, "namespace": nil}
 	queries := map[string]string{}
 	for _, rule := range r.Groups[0].Rules {
 		require.Empty(t, known.queryErrors(rule.Expr), rule.Record+rule.Alert)
@@ -62,6 +62,21 @@ func TestAlertsUseExistingMetrics(t *testing.T) {
 	require.Greater(t, len(queries), 10)
 	for alert, query := range queries {
 		require.NotRegexp(t, `[{,](service|node)[!=]`, query, "%s: targets often have this label themselves", alert)
+	}
+}
+
+// The Prometheus Operator routes an alert by its namespace.
+func TestAlertsKeepNamespace(t *testing.T) {
+	text, err := os.ReadFile("../../deploy/prometheus/gonode.rules.yml")
+	require.NoError(t, err)
+	var r rules
+	require.NoError(t, yaml.Unmarshal(text, &r))
+	for _, rule := range r.Groups[0].Rules {
+		for _, m := range groupingPattern.FindAllStringSubmatch(rule.Expr, -1) {
+			if m[1] == "by" {
+				require.Contains(t, m[2], "namespace", rule.Record+rule.Alert)
+			}
+		}
 	}
 }
 
@@ -138,7 +153,7 @@ type metricLabels map[string]map[string][]string
 func collectLabels(families map[string]*dto.MetricFamily) metricLabels {
 	known := metricLabels{}
 	for name, f := range families {
-		labels := map[string][]string{"instance": nil, "job": nil, "cluster": nil} // added by Prometheus
+		labels := map[string][]string{"instance": nil, "job": nil, "cluster": nil, "namespace": nil} // added by Prometheus
 		for _, m := range f.Metric {
 			for _, l := range m.Label {
 				labels[l.GetName()] = append(labels[l.GetName()], l.GetValue())

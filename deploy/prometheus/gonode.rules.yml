@@ -3,6 +3,8 @@
 #   {job_name: gonode, static_configs: [{targets: ["10.1.2.3:9140"]}]}
 # In Kubernetes, use a PodMonitor with the port named http.
 # Scrape at least once a minute. If Prometheus watches several Erlang clusters, give the targets of each a label named cluster.
+# If the targets have a label named namespace, every alert keeps it, because the Prometheus Operator routes alerts by it.
+# The Go nodes of each namespace are then judged separately.
 #
 # One cause fires one critical alert, however many Go nodes see it. The rules suppress the alerts that would repeat it, so
 # Alertmanager needs no inhibition rules:
@@ -18,57 +20,58 @@ groups:
       # an alert's timer. If the target has a label node or service, Prometheus renames ours to exported_node or exported_service.
       - record: gonode:reported
         expr: >-
-          max by (cluster, instance, node, service, kind) (
+          max by (cluster, namespace, instance, node, service, kind) (
             label_replace(label_replace(label_replace(gonode_node_problems{level="bad"},
               "kind", "missing", "kind", "silent"),
               "node", "$1", "exported_node", "(.+)"),
               "service", "$1", "exported_service", "(.+)"))
 
       - record: gonode:responding_peers
-        expr: sum by (cluster, instance) (gonode_connections or -gonode_node_problems{kind="silent"})
+        expr: sum by (cluster, namespace, instance) (gonode_connections or -gonode_node_problems{kind="silent"})
 
       # If a Go node reaches nobody, the fault is probably its own, unless it misses one node and no other Go node does better.
       - record: gonode:cut_off
         expr: >-
-          gonode:responding_peers <= 0 and on (cluster, instance) (
-            count by (cluster, instance) (gonode:reported{kind="missing"}) > 1
-            or gonode:reported{kind="missing"} and on (cluster) gonode:responding_peers > 0)
+          gonode:responding_peers <= 0 and on (cluster, namespace, instance) (
+            count by (cluster, namespace, instance) (gonode:reported{kind="missing"}) > 1
+            or gonode:reported{kind="missing"} and on (cluster, namespace) gonode:responding_peers > 0)
 
       # The reported problems, without those that only follow from another one.
       - record: gonode:causes
         expr: >-
           gonode:reported
-          unless (gonode:reported{kind="missing"} and on (cluster, instance) gonode:cut_off)
-          unless (gonode:reported{kind="missing"} and on (cluster, node) gonode:reported{kind="crashes"})
-          unless (gonode:reported{kind=~"waiting|errors"} and on (cluster) gonode:reported{kind="service"})
+          unless (gonode:reported{kind="missing"} and on (cluster, namespace, instance) gonode:cut_off)
+          unless (gonode:reported{kind="missing"} and on (cluster, namespace, node) gonode:reported{kind="crashes"})
+          unless (gonode:reported{kind=~"waiting|errors"} and on (cluster, namespace) gonode:reported{kind="service"})
 
       - record: gonode:missing_targets
         expr: >-
-          max by (cluster, instance) (
+          max by (cluster, namespace, instance) (
             label_replace(max_over_time(gonode_node_info[1d]), "node", "$1", "exported_node", "(.+)")
-            and on (cluster, node) gonode:causes{kind=~"missing|crashes"})
+            and on (cluster, namespace, node) gonode:causes{kind=~"missing|crashes"})
 
       # The listed nodes that aren't connected. While a source is empty or failing, its previous nodes are kept, but may have left.
       - record: gonode:unreachable
         expr: >-
-          sum by (cluster, instance) (gonode_wanted_nodes{state=~"dialing|waiting"}) > 0
-          unless on (cluster, instance) gonode_discovery_up{source!="mesh"} == 0
+          sum by (cluster, namespace, instance) (gonode_wanted_nodes{state=~"dialing|waiting"}) > 0
+          unless on (cluster, namespace, instance) gonode_discovery_up{source!="mesh"} == 0
 
       - record: gonode:alone
         expr: >-
           (gonode:cut_off or gonode:responding_peers <= 0 and gonode:unreachable)
-          unless on (cluster, instance) (gonode:missing_targets or gonode:causes{kind=~"missing|crashes"})
+          unless on (cluster, namespace, instance) (gonode:missing_targets or gonode:causes{kind=~"missing|crashes"})
 
       # The clusters in which a lost node has recently caused a critical alert.
       - record: gonode:paged
         expr: >-
-          max by (cluster) (
+          max by (cluster, namespace) (
             max_over_time(ALERTS{alertstate="firing",alertname="GonodeNodeProblem",kind=~"missing|crashes"}[15m])
             or max_over_time(ALERTS{alertstate="firing",alertname="GonodeAlone"}[15m]))
 
       - alert: GonodeDown
         expr: >-
-          up == 0 and on (job, instance) max_over_time(gonode_ready[1d]) unless on (cluster, instance) gonode:missing_targets
+          up == 0 and on (job, instance) max_over_time(gonode_ready[1d]) unless on (cluster, namespace, instance) gonode:missing_targets
+          or on () (max by (namespace) (max_over_time(gonode_ready[1d])) and on () absent(gonode_ready))
           or on () absent(gonode_ready)
         for: 2m
         labels:
@@ -80,28 +83,30 @@ groups:
       # Each node is timed separately, because some node is always starting during a rolling update.
       - alert: GonodeNotReady
         expr: >-
-          count by (cluster, job) (
+          count by (cluster, namespace, job) (
             gonode_ready == 0 and max_over_time(gonode_ready[2m]) == 0 and gonode_ready offset 2m
-            unless on (cluster, instance) (gonode:alone or gonode:missing_targets or gonode:reported{kind="missing"}))
+            unless on (cluster, namespace, instance) (gonode:alone or gonode:missing_targets or gonode:reported{kind="missing"}))
         labels:
           severity: critical
         annotations:
           summary: >-
-            Not ready: {{ range printf "gonode_ready{cluster=%q,job=%q} == 0" $labels.cluster $labels.job | query }}{{ .Labels.instance }} {{ end }}
+            Not ready: {{ range printf "gonode_ready{cluster=%q,namespace=%q,job=%q} == 0"
+            $labels.cluster $labels.namespace $labels.job | query }}{{ .Labels.instance }} {{ end }}
           description: "The first discovery hasn't finished, or there are fewer members than required. GET /readyz shows the reason."
 
       - alert: GonodeAlone
-        expr: count by (cluster) (gonode:alone and (gonode:cut_off or gonode:alone offset 1m))
+        expr: count by (cluster, namespace) (gonode:alone and (gonode:cut_off or gonode:alone offset 1m))
         for: 1m
         labels:
           severity: critical
         annotations:
           summary: >-
-            Cut off from all other nodes: {{ range printf "gonode:alone{cluster=%q}" $labels.cluster | query }}{{ .Labels.instance }} {{ end }}
+            Cut off from all other nodes: {{ range printf "gonode:alone{cluster=%q,namespace=%q}"
+            $labels.cluster $labels.namespace | query }}{{ .Labels.instance }} {{ end }}
           description: "Other nodes are expected, but none of them is connected and responds. GET /explain/NODE shows the reason."
 
       - alert: GonodeNodesMissing
-        expr: max by (cluster) (gonode:unreachable unless on (cluster, instance) (gonode:alone or gonode:reported{kind="missing"}))
+        expr: max by (cluster, namespace) (gonode:unreachable unless on (cluster, namespace, instance) (gonode:alone or gonode:reported{kind="missing"}))
         for: 5m
         labels:
           severity: warning
@@ -112,8 +117,8 @@ groups:
       # A partition is one problem of many nodes, so its alert has no label node.
       - alert: GonodeNodeProblem
         expr: >-
-          max by (cluster, node, kind) (gonode:causes{kind!~"service|gap|split|majority"})
-          or max by (cluster, kind) (gonode:causes{kind=~"gap|split|majority"})
+          max by (cluster, namespace, node, kind) (gonode:causes{kind!~"service|gap|split|majority"})
+          or max by (cluster, namespace, kind) (gonode:causes{kind=~"gap|split|majority"})
         for: 1m
         labels:
           severity: critical
@@ -124,26 +129,25 @@ groups:
             that the node is gone or doesn't respond.
 
       - alert: GonodeServiceProblem
-        expr: max by (cluster, service) (gonode:causes{kind="service"})
+        expr: max by (cluster, namespace, service) (gonode:causes{kind="service"})
         for: 1m
         labels:
           severity: critical
         annotations:
           summary: >-
             Callers give up waiting for service {{ $labels.service }} on
-            {{ range printf "max by (node) (gonode:causes{cluster=%q,kind='service',service=%q})"
-            $labels.cluster $labels.service | query }}{{ .Labels.node }} {{ end }}
+            {{ range printf "max by (node) (gonode:causes{cluster=%q,namespace=%q,kind='service',service=%q})"
+            $labels.cluster $labels.namespace $labels.service | query }}{{ .Labels.node }} {{ end }}
           description: >-
-            If the service is stuck, add timeouts to the calls that it makes, such as database queries. If it is too slow, give it
-            more workers, make it faster, or start more nodes. gonode doctor NODE shows which is the case, and names the
-            slowest function.
+            If the service is stuck, check what it depends on, such as a database. If it is too slow, give it more workers, make
+            it faster, or start more nodes. gonode doctor NODE shows whether calls are queuing.
 
       - alert: GonodeClusterProblem
         expr: >-
-          max by (cluster, kind) (
+          max by (cluster, namespace, kind) (
             gonode_node_problems{level="warn"}
-              unless (gonode_node_problems{kind=~"waiting|errors"} and on (cluster) gonode:reported{kind="service"})
-            or gonode_problems{kind!="discovery"} > 0 unless on (cluster, instance, kind) gonode_node_problems)
+              unless (gonode_node_problems{kind=~"waiting|errors|mailbox|restarts|service"} and on (cluster, namespace) gonode:reported{kind="service"})
+            or gonode_problems{kind!="discovery"} > 0 unless on (cluster, namespace, instance, kind) gonode_node_problems)
         for: 5m
         labels:
           severity: warning
@@ -152,7 +156,7 @@ groups:
           description: "For the affected nodes, the cause and a fix, run gonode doctor NODE or open the dashboard of a node started with --http."
 
       - alert: GonodeWrongCookie
-        expr: sum by (cluster) (increase(gonode_handshakes_total{result="cookie"}[3m])) > 0
+        expr: sum by (cluster, namespace) (increase(gonode_handshakes_total{result="cookie"}[3m])) > 0
         labels:
           severity: warning
         annotations:
@@ -161,11 +165,11 @@ groups:
 
       - alert: GonodeHandshakesFail
         expr: >-
-          max by (cluster, result) (
+          max by (cluster, namespace, result) (
             increase(gonode_handshakes_total{result=~"flags|refused|tls|malformed"}[10m]) > 5
             or (increase(gonode_handshakes_total{result="timeout"}[10m]) > 5
               or increase(gonode_handshakes_total{result="closed",direction="out"}[10m]) > 5)
-            unless on (cluster) gonode:paged)
+            unless on (cluster, namespace) gonode:paged)
         for: 2m
         labels:
           severity: warning
@@ -192,9 +196,9 @@ groups:
       # A rolling restart restores every connection once.
       - alert: GonodeFlapping
         expr: >-
-          max by (cluster) (
-            increase(gonode_reconnects_total[10m]) > 10 > on (cluster, instance) group_left () 2 * gonode:responding_peers)
-          unless on (cluster) gonode:paged
+          max by (cluster, namespace) (
+            increase(gonode_reconnects_total[10m]) > 10 > on (cluster, namespace, instance) group_left () 2 * gonode:responding_peers)
+          unless on (cluster, namespace) gonode:paged
         labels:
           severity: warning
         annotations:
@@ -202,7 +206,7 @@ groups:
           description: "More than 10 connections were restored within 10 minutes. gonode_nodedowns_total shows why they were lost."
 
       - alert: GonodeTickMisses
-        expr: max by (cluster) (increase(gonode_tick_misses_total[10m])) > 0 unless on (cluster) gonode:paged
+        expr: max by (cluster, namespace) (increase(gonode_tick_misses_total[10m])) > 0 unless on (cluster, namespace) gonode:paged
         for: 2m
         labels:
           severity: warning
@@ -212,8 +216,8 @@ groups:
 
       - alert: GonodeSlowPeer
         expr: >-
-          max by (cluster, peer) (gonode_connection_send_queue_bytes) > 5e5
-          unless on (cluster, peer) label_replace(gonode:reported{kind="missing"}, "peer", "$1", "node", "(.+)")
+          max by (cluster, namespace, peer) (gonode_connection_send_queue_bytes) > 5e5
+          unless on (cluster, namespace, peer) label_replace(gonode:reported{kind="missing"}, "peer", "$1", "node", "(.+)")
         for: 1m
         labels:
           severity: warning
@@ -222,7 +226,7 @@ groups:
           description: "{{ $value }} bytes are queued. Processes that send to this node block when the queue reaches send_limit, which is 1 MiB by default."
 
       - alert: GonodeRoundTrip
-        expr: max by (cluster, peer) (gonode_connection_round_trip_seconds) > 0.5
+        expr: max by (cluster, namespace, peer) (gonode_connection_round_trip_seconds) > 0.5
         for: 2m
         labels:
           severity: warning
@@ -231,7 +235,7 @@ groups:
           description: "The network or the other node is overloaded."
 
       - alert: GonodeRoundTripsFail
-        expr: max by (cluster) (rate(gonode_round_trips_failed_total[5m])) > 0 unless on (cluster) gonode:paged
+        expr: max by (cluster, namespace) (rate(gonode_round_trips_failed_total[5m])) > 0 unless on (cluster, namespace) gonode:paged
         for: 5m
         labels:
           severity: warning
@@ -250,11 +254,11 @@ groups:
       # Late messages to a node that has left cleanly are normal for three minutes.
       - alert: GonodeMessagesLost
         expr: >-
-          sum by (cluster, peer) (
+          sum by (cluster, namespace, peer) (
             increase(gonode_lost_messages_total[10m]) > 0
-              and on (cluster, peer) label_replace(max_over_time(gonode:reported{kind="missing"}[10m]), "peer", "$1", "node", "(.+)")
+              and on (cluster, namespace, peer) label_replace(max_over_time(gonode:reported{kind="missing"}[10m]), "peer", "$1", "node", "(.+)")
             or increase(gonode_lost_messages_total[2m]) > 0
-              unless on (cluster, instance, peer) max_over_time(gonode_connection_start_time_seconds[5m]))
+              unless on (cluster, namespace, instance, peer) max_over_time(gonode_connection_start_time_seconds[5m]))
         labels:
           severity: warning
         annotations:
@@ -262,7 +266,7 @@ groups:
           description: "The node can't be reached. See the logs of the Go nodes for the cause."
 
       - alert: GonodePanics
-        expr: sum by (instance, kind, name) (increase(gonode_calls_finished_total{result="panic"}[10m])) > 0
+        expr: sum by (namespace, instance, kind, name) (increase(gonode_calls_finished_total{result="panic"}[10m])) > 0
         labels:
           severity: warning
         annotations:
@@ -270,7 +274,7 @@ groups:
           description: "The stack trace is in the log. With kind=outgoing, the function is on another Go node."
 
       - alert: GonodeOverloaded
-        expr: sum by (instance, kind, name) (increase(gonode_calls_finished_total{result="overloaded"}[10m])) > 0
+        expr: sum by (namespace, instance, kind, name) (increase(gonode_calls_finished_total{result="overloaded"}[10m])) > 0
         labels:
           severity: warning
         annotations:
@@ -288,8 +292,8 @@ groups:
       # A result is also incomplete if nodes have left, but that isn't reported as a problem.
       - alert: GonodeDiscoveryFails
         expr: >-
-          count by (cluster, source) (
-            gonode_discovery_up{source!="mesh"} == 0 unless on (cluster, instance) gonode_problems{kind="discovery"} == 0)
+          count by (cluster, namespace, source) (
+            gonode_discovery_up{source!="mesh"} == 0 unless on (cluster, namespace, instance) gonode_problems{kind="discovery"} == 0)
         for: 4m
         labels:
           severity: warning
@@ -298,7 +302,7 @@ groups:
           description: "Known nodes are kept, but new ones aren't found."
 
       - alert: GonodeClusterApart
-        expr: max by (cluster, source) (gonode_form_clusters) > 1 unless on (cluster) gonode:causes{kind="gap"}
+        expr: max by (cluster, namespace, source) (gonode_form_clusters) > 1 unless on (cluster, namespace) gonode:causes{kind="gap"}
         for: 5m
         labels:
           severity: warning
@@ -307,7 +311,7 @@ groups:
           description: "gonode explain NODE shows which nodes can't connect, and why."
 
       - alert: GonodeHookFails
-        expr: sum by (instance, hook) (increase(gonode_hook_runs_total{result!="ok"}[10m])) > 0
+        expr: sum by (namespace, instance, hook) (increase(gonode_hook_runs_total{result!="ok"}[10m])) > 0
         labels:
           severity: warning
         annotations:

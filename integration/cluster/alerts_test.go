@@ -69,6 +69,23 @@ func alertStories() map[string]alertStory {
 			},
 			alerts: []string{shopIsMissing, `{alertname="GonodeServiceProblem",service="stock"}`}, by: "6m",
 		},
+		"targets have namespaces": {
+			series: map[string]string{
+				`gonode_node_problems{namespace="prod",instance="4",node="shop",kind="errors",level="bad"}`:                 during,
+				`gonode_node_problems{namespace="test",instance="5",node="go1",service="stock",kind="service",level="bad"}`: during,
+			},
+			alerts: []string{
+				`{alertname="GonodeNodeProblem",namespace="prod",node="shop",kind="errors"}`,
+				`{alertname="GonodeServiceProblem",namespace="test",service="stock"}`,
+			},
+			by: "6m",
+		},
+		"the last pod is no longer a target": {
+			series: map[string]string{
+				`up{instance="%"}`: absent, `gonode_ready{instance="%"}`: "stale", `gonode_ready{namespace="prod",instance="4"}`: absent,
+			},
+			alerts: []string{`{alertname="GonodeDown",namespace="prod"}`}, by: "7m",
+		},
 		"one problem doesn't hide another": {
 			series: map[string]string{
 				`gonode_node_problems{instance="%",node="shop",kind="missing",level="bad"}`:             during,
