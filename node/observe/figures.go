@@ -24,6 +24,7 @@ func (t *tools) figures() contract.Figures {
 	used, _ := cpuTime(t.began)
 	limit, _ := t.systemInfo(gen.Atom("schedulers_online"))
 	schedulers, _ := limit.(int)
+	services := t.node.Stats().Services
 	return contract.Figures{
 		Program:    t.mainPackage,
 		Clock:      time.Now().UnixMicro(),
@@ -33,8 +34,46 @@ func (t *tools) figures() contract.Figures {
 		Waiting:    runnable(),
 		Memory:     readMemory()[0].held,
 		Processes:  t.processCount(),
-		Services:   waitingServices(t.node.Stats().Services),
+		Services:   waitingServices(services),
+		Recent:     t.recentCalls(services),
 	}
+}
+
+// recentCalls returns the services and exported functions whose callers have recently given up, those with the largest
+// share of such calls first. The calls to a service include those to its functions.
+func (t *tools) recentCalls(services map[string]node.CallStats) []contract.RecentCalls {
+	serviceOf := func(name string) string {
+		colon := strings.LastIndex(name, ":")
+		if colon < 0 {
+			return name
+		}
+		if _, isService := services[name[:colon]]; isService {
+			return name[:colon]
+		}
+		return name
+	}
+	itself := func(name string) string { return name }
+
+	found := []contract.RecentCalls{}
+	for _, calls := range append(t.table.Services.Recent(serviceOf), t.table.Functions.Recent(itself)...) {
+		if canceledShare(*calls) > 0 {
+			found = append(found, *calls)
+		}
+	}
+	slices.SortFunc(found, func(a, b contract.RecentCalls) int {
+		return cmp.Or(cmp.Compare(canceledShare(b), canceledShare(a)), cmp.Compare(a.Name, b.Name))
+	})
+	return found[:min(len(found), maxServices)]
+}
+
+// canceledShare returns the fraction of the calls whose callers have given up.
+func canceledShare(calls contract.RecentCalls) float64 {
+	var finished, canceled int64
+	for _, p := range calls.Periods {
+		finished += p.Finished
+		canceled += p.Canceled
+	}
+	return float64(canceled) / float64(max(finished, 1))
 }
 
 // waitingServices returns the services that have queued calls, longest queue first. Each entry includes the statistics

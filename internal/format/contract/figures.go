@@ -1,5 +1,7 @@
 package contract
 
+import "time"
+
 // FiguresFunc and TopFunc name the functions in the Erlang module gonode that report a Go node's statistics. They are
 // available if the program uses package daemon.
 const (
@@ -25,6 +27,29 @@ type Figures struct {
 	Processes  int64
 	Services   []Calls // services with waiting calls, longest queue first
 	Program    string  // the import path of the main package
+
+	// Recent lists the services and exported functions whose callers have recently given up on a call. Older Go nodes don't
+	// send it.
+	Recent []RecentCalls
+}
+
+// RecentCalls covers CallPeriods periods, each of the length CallPeriod.
+const (
+	CallPeriod  = 5 * time.Second
+	CallPeriods = 36
+)
+
+// RecentCalls counts the latest calls to a service, or to an exported function.
+type RecentCalls struct {
+	Name    string   `json:"name"`
+	Periods []Period `json:"periods"` // newest first; the first one hasn't ended yet
+	Callers []string `json:"callers"` // the nodes that have given up on a call
+}
+
+// Period counts the calls that have ended in one CallPeriod.
+type Period struct {
+	Finished int64 `json:"finished"`
+	Canceled int64 `json:"canceled"` // the finished calls whose callers had given up
 }
 
 // Calls holds the call statistics of a service.

@@ -98,6 +98,8 @@ type Pulse struct {
 	Heaps      int64 `json:"heaps"`    // the part of Memory used by processes, including their messages
 
 	Services []contract.Calls `json:"services,omitempty"` // the services of a Go node that have waiting calls
+
+	Recent []contract.RecentCalls `json:"-"` // the services of a Go node whose callers have recently given up
 }
 
 // Usage is the current use of a resource, and its limit.

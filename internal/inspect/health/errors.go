@@ -48,6 +48,14 @@ func (e Errors) rate() float64 { return 1000 * float64(e.Count) / float64(max(e.
 // LogsErrors reports whether the node has logged an error in the latest window.
 func (n *Node) LogsErrors() bool { return len(n.Errors) > 0 && n.Errors[len(n.Errors)-1].Count > 0 }
 
+// SuspectsErrors reports whether the latest window has an error rate that is Bad if the next window confirms it.
+func (n *Node) SuspectsErrors() bool {
+	_, level := n.errorLevel()
+	return n.LogsErrors() && level != Bad && n.Errors[len(n.Errors)-1].rate() >= n.badErrorRate()
+}
+
+func (n *Node) badErrorRate() float64 { return cmp.Or(n.ErrorRate, DefaultErrorRate) }
+
 // errorLevel returns the recent window with the median error rate, and the problem level for that rate ("" if it is
 // harmless). The median is used so that a single burst or a single quiet window doesn't change the level.
 func (n *Node) errorLevel() (median Errors, level string) {
@@ -55,7 +63,7 @@ func (n *Node) errorLevel() (median Errors, level string) {
 		return Errors{}, ""
 	}
 	sorted := slices.SortedFunc(slices.Values(n.recentErrors()), func(a, b Errors) int { return cmp.Compare(a.rate(), b.rate()) })
-	median, limit := sorted[(len(sorted)-1)/2], cmp.Or(n.ErrorRate, DefaultErrorRate)
+	median, limit := sorted[(len(sorted)-1)/2], n.badErrorRate()
 	if median.Count < fewErrors || median.rate() < limit/10 {
 		return median, ""
 	}
@@ -94,7 +102,7 @@ func loggedErrors(v *view, n *Node) []Problem {
 		p.Why += fmt.Sprintf(" A typical reason is %s.", strings.ReplaceAll(typical.Reason, "Elixir.", ""))
 	}
 	p.Stack = frames(typical.Stack)
-	return []Problem{p}
+	return []Problem{v.blame(p, v.causeOf(n))}
 }
 
 // typicalCrash returns an example crash from the most common Place, and the fraction of all examples that have this Place.

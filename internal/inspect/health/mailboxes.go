@@ -159,7 +159,7 @@ func mailboxes(v *view, n *Node) (found []Problem) {
 			continue
 		}
 		reported[badIf(isBad)+cause.Name] = true
-		found = append(found, Problem{
+		p := Problem{
 			Kind:  KindMailbox,
 			about: withoutPID(m.Name),
 			Level: badIf(isBad),
@@ -170,7 +170,8 @@ func mailboxes(v *view, n *Node) (found []Problem) {
 			Stack: frames(cause.Stack),
 			Fix:   fix,
 			Run:   command("gonode top %s --sort messages", n.Name),
-		})
+		}
+		found = append(found, v.blame(p, v.serviceAwaitedBy(m)))
 	}
 	return found
 }

@@ -94,6 +94,9 @@ func restarts(v *view, n *Node) []Problem {
 		if slices.ContainsFunc(lately, func(l Restarts) bool { return l.Name == r.Name }) {
 			p.Level = Bad
 		}
+		if strings.Contains(r.Reason, "timeout") {
+			p = v.blame(p, v.causeOf(n))
+		}
 		found = append(found, p)
 	}
 	return found

@@ -17,30 +17,124 @@ var servicesRule = rule{
 }
 
 const (
-	manyCalls   = 10              // a service is only checked if at least this many calls are waiting
+	manyCalls   = 10              // a queue is only checked if at least this many calls are waiting
 	callTimeout = 5 * time.Second // the default call timeout in Erlang and Elixir
+
+	// Callers that give up are an outage if they do so in this many periods, and on this many calls. A single burst, as when
+	// a caller's node goes down, isn't one.
+	outagePeriods = 4
+	outageCalls   = 20
 )
 
-// services finds services of Go nodes that are stuck, or whose callers time out while they wait.
+// services finds services of Go nodes that can't keep up with their queue, or whose callers nearly all give up.
 func services(v *view, n *Node) []Problem {
 	last, _ := n.Latest()
 	var found []Problem
+	reported := map[string]bool{}
 	for _, s := range last.Services {
-		if s.Waiting < manyCalls {
-			continue
+		if state := n.queueState(s); state != queueFine {
+			reported[s.Name] = true
+			found = append(found, v.queueProblem(n, s, state))
 		}
-		began, before, known := n.firstWaiting(s.Name)
-		elapsed := last.At.Sub(began)
-		if !known || elapsed < time.Second {
-			continue
+	}
+	for _, calls := range last.Recent {
+		if sum, isBad := outageOf(calls); isBad && !reported[calls.Name] {
+			found = append(found, v.givingUpProblem(n, calls.Name, sum))
 		}
-		finished := (s.Finished - s.Canceled) - (before.Finished - before.Canceled) // a caller that gives up isn't progress
-		if finished > 0 && elapsed*time.Duration(s.Waiting)/time.Duration(finished) < callTimeout {
-			continue
-		}
-		found = append(found, v.serviceProblem(n, s, finished == 0))
+	}
+	for i := range found {
+		found[i] = v.blame(found[i], v.causeOf(n))
 	}
 	return found
+}
+
+// outageOf reports whether callers have given up on nine in ten of the latest calls, and returns the sum of those calls. It
+// looks back only as far as the last period in which the service was working.
+func outageOf(calls contract.RecentCalls) (sum contract.Period, isBad bool) {
+	periods := 0
+	for age, p := range calls.Periods {
+		if age == 0 || p.Finished == 0 { // the current period is incomplete
+			continue
+		}
+		if !isFailing(p) {
+			break
+		}
+		periods++
+		sum.Finished += p.Finished
+		sum.Canceled += p.Canceled
+		isEnough := periods >= outagePeriods && sum.Canceled >= outageCalls
+		if isEnough && nearlyAllCanceled(sum) {
+			return sum, true
+		}
+	}
+	return contract.Period{}, false
+}
+
+// beginsToFail reports whether callers are giving up on nearly all calls, but began so recently that outageOf can't tell yet.
+func beginsToFail(calls contract.RecentCalls) bool {
+	var sum contract.Period
+	for age, p := range calls.Periods {
+		if p.Finished == 0 {
+			continue
+		}
+		if !isFailing(p) {
+			break
+		}
+		if age > 2*outagePeriods {
+			return false
+		}
+		sum.Finished += p.Finished
+		sum.Canceled += p.Canceled
+	}
+	return sum.Canceled >= fewCallers && nearlyAllCanceled(sum)
+}
+
+func nearlyAllCanceled(p contract.Period) bool { return 10*p.Canceled >= 9*p.Finished }
+
+// isFailing reports whether callers gave up on most calls in a period.
+func isFailing(p contract.Period) bool { return 2*p.Canceled > p.Finished }
+
+func (v *view) givingUpProblem(n *Node, service string, sum contract.Period) Problem {
+	return Problem{
+		Kind:    KindService,
+		about:   service,
+		Level:   Bad,
+		Service: service,
+		Text:    fmt.Sprintf("Callers give up waiting for service %s on %s", service, v.short[n.Name]),
+		many:    "have services whose callers give up",
+		Note:    "callers give up",
+		Why:     fmt.Sprintf("Of its latest %s calls, %s timed out or were canceled before it replied.", count(sum.Finished), count(sum.Canceled)),
+		Fix:     "Check what the service depends on, such as a database.",
+	}
+}
+
+// queueState says whether a service keeps up with its waiting calls.
+type queueState int
+
+const (
+	queueFine  queueState = iota
+	queueSlow             // callers time out before it is their turn
+	queueStuck            // no call finishes
+)
+
+func (n *Node) queueState(s contract.Calls) queueState {
+	if s.Waiting < manyCalls {
+		return queueFine
+	}
+	last, _ := n.Latest()
+	began, before, known := n.firstWaiting(s.Name)
+	elapsed := last.At.Sub(began)
+	if !known || elapsed < time.Second {
+		return queueFine
+	}
+	finished := (s.Finished - s.Canceled) - (before.Finished - before.Canceled) // a caller that gives up isn't progress
+	switch {
+	case finished == 0:
+		return queueStuck
+	case finished > 0 && elapsed*time.Duration(s.Waiting)/time.Duration(finished) < callTimeout:
+		return queueFine
+	}
+	return queueSlow
 }
 
 // firstWaiting finds the pulse in which the service's current backlog was first seen. It returns the time of that pulse and
@@ -60,7 +154,7 @@ func (n *Node) firstWaiting(service string) (at time.Time, first contract.Calls,
 	return at, first, known
 }
 
-func (v *view) serviceProblem(n *Node, s contract.Calls, isStuck bool) Problem {
+func (v *view) queueProblem(n *Node, s contract.Calls, state queueState) Problem {
 	p := Problem{
 		Kind:    KindService,
 		about:   s.Name,
@@ -73,7 +167,7 @@ func (v *view) serviceProblem(n *Node, s contract.Calls, isStuck bool) Problem {
 		Fix:     "Give it more workers (node.Workers), make its calls faster, or start more nodes.",
 		Run:     command("gonode top %s --sort messages", n.Name),
 	}
-	if isStuck {
+	if state == queueStuck {
 		p.many = "have services that are stuck"
 		p.Why = fmt.Sprintf("The service is stuck: %s running, and none has finished recently.", several(s.Running, "call is", "calls are"))
 		p.Fix = "Check what the service depends on, such as a database, and add timeouts to those calls."

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -65,4 +66,98 @@ func TestServiceProblemsAreMergedOnlyAcrossNodes(t *testing.T) {
 	require.Equal(t, "a, b and c have services that are stuck", found[0].Text)
 	require.Equal(t, []string{"a@h", "b@h", "c@h"}, found[0].Nodes)
 	require.Len(t, found[0].Each, 9)
+}
+
+// periods returns count periods, in each of which callers gave up on canceled of the finished calls.
+func periods(count int, finished, canceled int64) []contract.Period {
+	return slices.Repeat([]contract.Period{{Finished: finished, Canceled: canceled}}, count)
+}
+
+// goService returns a Go node whose service has the given periods, newest first, and whose callers run on the node caller.
+func goService(name, caller string, history ...[]contract.Period) Node {
+	n := healthyNode(name, eachPulse(func(_ int, p *Pulse) {
+		p.Recent = []contract.RecentCalls{{Name: "prices", Periods: slices.Concat(history...), Callers: []string{caller}}}
+	}))
+	n.Foreign = true
+	return n
+}
+
+func TestServiceWhoseCallersGiveUp(t *testing.T) {
+	idle := func(count int) []contract.Period { return periods(count, 0, 0) }
+	for name, tt := range map[string]struct {
+		history [][]contract.Period
+		isBad   bool
+	}{
+		"all time out":                    {[][]contract.Period{periods(5, 20, 20)}, true},
+		"after a busy time":               {[][]contract.Period{periods(5, 20, 20), periods(30, 1e6, 0)}, true},
+		"a few come from a cache":         {[][]contract.Period{periods(5, 20, 19)}, true},
+		"one caller tries again":          {[][]contract.Period{periods(21, 1, 1)}, true},
+		"batches with pauses":             {[][]contract.Period{slices.Repeat(append(idle(5), periods(1, 9, 9)...), 4)}, true},
+		"one reply in the current period": {[][]contract.Period{periods(1, 1, 0), periods(4, 20, 20)}, true},
+		"it got worse":                    {[][]contract.Period{periods(5, 20, 20), periods(30, 20, 11)}, true},
+		"a client cancels some":           {[][]contract.Period{periods(36, 20, 14)}, false},
+		"a handful":                       {[][]contract.Period{periods(12, 1, 1)}, false},
+		"a caller's node went down":       {[][]contract.Period{idle(3), periods(1, 5000, 5000), periods(9, 1, 0)}, false},
+		"a hiccup":                        {[][]contract.Period{periods(3, 900, 900), periods(9, 900, 0)}, false},
+		"it has recovered":                {[][]contract.Period{periods(2, 3, 0), periods(30, 900, 900)}, false},
+	} {
+		var want []string
+		if tt.isBad {
+			want = []string{"bad service: Callers give up waiting for service prices on go"}
+		}
+		require.Equal(t, want, verdicts(goService("go@h", "shop@h", tt.history...)), name)
+	}
+}
+
+func TestStuckServiceOpensOneIncident(t *testing.T) {
+	failing := func(name string) Node {
+		return healthyNode(name, func(n *Node) { n.Errors = []Errors{{Count: 80, Milliseconds: 10000}} })
+	}
+	waitingFor := func(callee string) Node {
+		group := WaitingGroup{Mailbox: Mailbox{Calls: []Mailbox{{Name: callee}}}, Place: "shop:buy/1", Count: 80, Stayed: 80}
+		s := Sample{Groups: []WaitingGroup{group}}
+		return healthyNode("shop@h", sampled(s, s, s))
+	}
+	restarting := func(reason string) Node {
+		return healthyNode("shop@h", func(n *Node) {
+			n.AddRestarts([]Restarts{{Name: "cart", Count: 4, Crash: Crash{Reason: reason}}}, now, now)
+		})
+	}
+	outage := periods(5, 20, 20)
+	stuck := goService("go@h", "shop@h", outage)
+	queued := goService("go@h", "shop@h", outage)
+	eachPulse(func(_ int, p *Pulse) { p.Services = []contract.Calls{{Name: "prices", Waiting: 99}} })(&queued)
+	recovered := goService("go@h", "shop@h", outage)
+	recovered.Pulses[2].Recent = nil
+	longAgo := goService("go@h", "shop@h", outage)
+	longAgo.Pulses[2].Recent = nil
+	longAgo.Pulses[2].At = now.Add(2 * aftermath)
+
+	for name, tt := range map[string]struct {
+		nodes []Node
+		want  []string // the Bad problems
+	}{
+		"callers log errors":          {[]Node{stuck, failing("shop@h")}, []string{"service go@h"}},
+		"callers wait":                {[]Node{stuck, waitingFor("prices on go@h")}, []string{"service go@h"}},
+		"callers wait for a pid":      {[]Node{stuck, waitingFor("a process on go@h")}, []string{"service go@h"}},
+		"a caller crashes":            {[]Node{stuck, restarting("{timeout,{gen_server,call,_}}")}, []string{"service go@h"}},
+		"its queue is long too":       {[]Node{queued, failing("shop@h")}, []string{"service go@h"}},
+		"another service calls it":    {[]Node{goService("api@h", "shop@h", outage), goService("go@h", "api@h", outage), failing("shop@h")}, []string{"service go@h"}},
+		"it has just begun":           {[]Node{goService("go@h", "shop@h", periods(2, 20, 20)), failing("shop@h")}, nil},
+		"it has just ended":           {[]Node{recovered, failing("shop@h")}, nil},
+		"it ended long ago":           {[]Node{longAgo, failing("shop@h")}, []string{"errors shop@h"}},
+		"it never became an outage":   {[]Node{goService("go@h", "shop@h", periods(12, 1, 1)), failing("shop@h")}, []string{"errors shop@h"}},
+		"errors of another node":      {[]Node{stuck, failing("mail@h")}, []string{"errors mail@h", "service go@h"}},
+		"waiting for something else":  {[]Node{stuck, waitingFor("repo")}, []string{"waiting shop@h", "service go@h"}},
+		"a crash with another reason": {[]Node{stuck, restarting("badarg")}, []string{"restarts shop@h", "service go@h"}},
+		"services call each other":    {[]Node{goService("api@h", "go@h", outage), goService("go@h", "api@h", outage)}, []string{"service api@h", "service go@h"}},
+	} {
+		var got []string
+		for _, p := range Find(Cluster{Nodes: tt.nodes}) {
+			if p.Level == Bad {
+				got = append(got, p.Kind+" "+p.Nodes[0])
+			}
+		}
+		require.Equal(t, tt.want, got, name)
+	}
 }

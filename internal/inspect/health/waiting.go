@@ -259,7 +259,7 @@ func waiting(v *view, n *Node) (found []Problem) {
 		if b.target() != "" {
 			p.Text += " for " + Module(b.target())
 		}
-		found = append(found, p)
+		found = append(found, v.blame(p, v.serviceAwaitedBy(b.Mailbox)))
 	}
 	return found
 }

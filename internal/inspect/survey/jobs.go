@@ -84,11 +84,20 @@ func (s *Survey) dispatch(ctx context.Context, n *member) {
 				if p.failures == 1 {
 					s.Wake() // pulse now to find out whether the node or the gateway is down
 				}
+				if s.hasNewSymptom(n.Node) {
+					s.Wake() // the cause may be a stuck Go service, which a pulse must find before the symptom is confirmed
+				}
 				s.dispatch(ctx, n)
 				signal(s.updated)
 			}
 		})
 	}
+}
+
+// hasNewSymptom reports whether a node has a symptom that further results must confirm.
+func (s *Survey) hasNewSymptom(n health.Node) bool {
+	n.ErrorRate = s.cfg.ErrorRate
+	return n.SuspectsWaiting() || n.SuspectsErrors()
 }
 
 // finish records the result of a job. It reports an error only if the job has failed at least twice in a row and its last

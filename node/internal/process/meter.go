@@ -53,6 +53,7 @@ type Meter struct {
 	within  [len(callTimes)]uint64 // not cumulative
 	time    time.Duration
 	nodes   map[gen.Atom]uint64
+	recent  recentCalls
 }
 
 // CallStats is documented in package node.
@@ -90,6 +91,7 @@ func (m *Meter) Count(node gen.Atom, result CallResult, took time.Duration) {
 func (m *Meter) count(node gen.Atom, result CallResult, took time.Duration) {
 	m.results[slices.Index(callResults[:], result)]++
 	m.time += took
+	m.recent.count(node, result)
 	if i, _ := slices.BinarySearch(callTimes[:], took); i < len(callTimes) {
 		m.within[i]++
 	}

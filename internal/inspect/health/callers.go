@@ -1,0 +1,120 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A stuck service makes its callers wait, crash and log errors. Those problems are only warnings, so that one cause opens
+// one incident.
+
+// aftermath is how long the callers of a service may still show symptoms after it has recovered.
+const aftermath = time.Minute
+
+// A stuckService is a service that is Bad, was Bad a moment ago, or is about to be.
+type stuckService struct {
+	name, node string
+	callers    []string // the nodes that have given up on calls
+}
+
+// stuckServices returns the stuck services of all Go nodes that are responding.
+func (v *view) stuckServices() (all []stuckService) {
+	for i := range v.Nodes {
+		if n := &v.Nodes[i]; n.Missing == "" && !n.IsSilent() {
+			all = append(all, n.stuckServices()...)
+		}
+	}
+	return all
+}
+
+func (n *Node) stuckServices() (all []stuckService) {
+	last, _ := n.Latest()
+	for _, s := range last.Services {
+		if n.queueState(s) != queueFine {
+			all = append(all, stuckService{s.Name, n.Name, last.callersOf(s.Name)})
+		}
+	}
+	// The callers' symptoms may be confirmed sooner than the service's problem, so they wait for its verdict.
+	for _, calls := range last.Recent {
+		if beginsToFail(calls) {
+			all = append(all, stuckService{calls.Name, n.Name, calls.Callers})
+		}
+	}
+	for _, p := range n.Pulses {
+		if last.At.Sub(p.At) > aftermath {
+			continue
+		}
+		for _, calls := range p.Recent {
+			if _, isBad := outageOf(calls); isBad {
+				all = append(all, stuckService{calls.Name, n.Name, calls.Callers})
+			}
+		}
+	}
+	return all
+}
+
+// callersOf returns the nodes that have recently given up on calls to a service.
+func (p *Pulse) callersOf(service string) []string {
+	for _, calls := range p.Recent {
+		if calls.Name == service {
+			return calls.Callers
+		}
+	}
+	return nil
+}
+
+// serviceCalledBy returns a stuck service on another node whose calls the given node has given up on, or nil.
+func serviceCalledBy(stuck []stuckService, node string) *stuckService {
+	for i, s := range stuck {
+		if s.node != node && slices.Contains(s.callers, node) {
+			return &stuck[i]
+		}
+	}
+	return nil
+}
+
+// causeOf returns the stuck service that a node depends on, directly or through the services of other Go nodes. It returns
+// nil if there is none, or if the nodes depend on each other, so that none of them is known to be the cause.
+func (v *view) causeOf(n *Node) *stuckService {
+	stuck := v.stuckServices()
+	cause := serviceCalledBy(stuck, n.Name)
+	if cause == nil {
+		return nil
+	}
+	for range stuck {
+		next := serviceCalledBy(stuck, cause.node)
+		if next == nil {
+			return cause
+		}
+		cause = next
+	}
+	return nil
+}
+
+// serviceAwaitedBy returns the stuck service that a process is waiting for, directly or through other processes, or nil.
+func (v *view) serviceAwaitedBy(m Mailbox) *stuckService {
+	if len(m.Calls) == 0 {
+		return nil
+	}
+	callee := m.Calls[len(m.Calls)-1].Name
+	// These are the names that a Sample has for a process on another node.
+	name, node, _ := strings.Cut(callee, " on ")
+	for _, s := range v.stuckServices() {
+		isMeant := name == s.name || name == "a process"
+		if isMeant && node == s.node {
+			return &s
+		}
+	}
+	return nil
+}
+
+// blame makes p a warning that points to its cause. It returns p unchanged if cause is nil.
+func (v *view) blame(p Problem, cause *stuckService) Problem {
+	if cause != nil {
+		p.Level = Warn
+		p.Why += fmt.Sprintf(" The likely cause is service %s on %s, which isn't replying in time.", cause.name, v.short[cause.node])
+	}
+	return p
+}
