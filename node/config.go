@@ -446,7 +446,10 @@ func (c *Config) defaultListenHost() (string, error) {
 	defer cancel()
 	addresses, fallback, err := c.hosts.Lookup(ctx, host)
 	if err != nil {
-		return "", fmt.Errorf("the host of node name %s can't be resolved: %w: check its spelling, /etc/hosts and DNS", c.Name, err)
+		return "", &advisedError{
+			fmt.Errorf("the host of node name %s can't be resolved: %w", c.Name, err),
+			"check its spelling, /etc/hosts and DNS; to start before the name is in DNS, " + listenEverywhere,
+		}
 	}
 	if fallback && host != "localhost" { // DNS may only be down for now, and other machines must reach the node afterwards
 		return "", nil
@@ -460,5 +463,14 @@ func (c *Config) defaultListenHost() (string, error) {
 			loopback = ip.String()
 		}
 	}
+	if !strings.Contains(strings.ToLower(host), "localhost") { // Debian maps the machine's own name to 127.0.1.1
+		c.Logger.Info("listening only on loopback; other machines can't connect", "reason", &advisedError{
+			fmt.Errorf("%s resolves to %s", host, loopback),
+			"to accept their connections, " + listenEverywhere,
+		})
+	}
 	return loopback, nil
 }
+
+// listenEverywhere is a remedy. Commands replace the field's name with their flag.
+const listenEverywhere = "set Config.Listen to :0, which means a free port on all interfaces"

@@ -1,6 +1,10 @@
 package cluster
 
 import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -27,6 +31,33 @@ func TestOwnHostNameNeedNotResolve(t *testing.T) {
 		log := mac.Stderr.String()
 		require.Contains(t, log, "this machine's name doesn't resolve")
 		require.Regexp(t, `node started.*address=(\[::\]|0\.0\.0\.0):`, log, "the node listens on all interfaces")
-		require.Contains(t, log, "other@another-host can't be resolved")
+		require.Regexp(t, `other@another-host can't be resolved.*\nhint: .*set --listen to :0`, log)
+	})
+}
+
+// Debian's hosts file maps the machine's name to 127.0.1.1.
+func TestNodeSaysIfItsHostNameMakesItLocal(t *testing.T) {
+	needs.Hosts(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		hosts := filepath.Join(t.TempDir(), "hosts")
+		require.NoError(t, os.WriteFile(hosts, []byte("127.0.0.1 localhost\n127.0.1.1 web1\n"), 0o644))
+		for args, isLogged := range map[string]bool{
+			"--name a@web1":                      true,
+			"--name b@web1 --listen 127.0.1.1:0": false,
+			"--name c@localhost":                 false,
+			"--name d@127.0.1.1":                 false,
+		} {
+			p := c.Shell("exec unshare --map-root-user --mount sh -ec 'mount --bind " + hosts + " /etc/hosts; exec gonode run " + args + "'")
+			harness.Eventually(t, "the node has started", func() bool { return strings.Contains(p.Stderr.String(), "node started") })
+			p.Stop(syscall.SIGTERM)
+			log := p.Stderr.String()
+			require.Regexp(t, `node started.*address=127\.0\.`, log)
+			require.NotContains(t, log, "WARN")
+			if isLogged {
+				require.Regexp(t, `other machines can't connect.*web1 resolves to 127\.0\.1\.1.*set --listen to :0`, log)
+			} else {
+				require.NotContains(t, log, "other machines")
+			}
+		}
 	})
 }

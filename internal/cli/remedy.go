@@ -51,6 +51,9 @@ func (a *App) describe(err error) (line, hint string) {
 // remedy returns what the user of the running command can do about err. The argument general is the library's own
 // suggestion.
 func (a *App) remedy(err error, general string) string {
+	if a.hasFlag("listen") {
+		general = strings.Replace(general, "Config.Listen", "--listen", 1)
+	}
 	switch {
 	case syserr.Is(err, syscall.EADDRINUSE):
 		return cmp.Or(general, portAdvice)
@@ -99,7 +102,7 @@ func showsFlag(cmd *cobra.Command, name string) bool {
 	return f != nil && !f.Hidden
 }
 
-// addHint rewrites a log record about a failed connection the way Report does: the "reason" attribute keeps the cause,
+// addHint rewrites a log record about a failure the way Report does: the "reason" attribute keeps the cause,
 // and the remedy moves to a "hint" attribute.
 func (a *App) addHint(r *slog.Record) (keep bool) {
 	edited := slog.NewRecord(r.Time, r.Level, r.Message, r.PC)

@@ -211,8 +211,8 @@ func (d *Doctor) dial(ctx context.Context, target, address string) (net.Conn, Fi
 		return nil, bad("tcp", target, causePortClosed, "nothing is listening at "+address, "start the node there, or correct --port").because(err)
 	case syserr.Is(err, syscall.ECONNREFUSED):
 		return nil, bad("tcp", target, causePortClosed, "nothing is listening at "+address+", although epmd lists that port",
-			"the node has just stopped, it listens on another address (inet_dist_use_interface), or a firewall rejects "+
-				"the connection").because(err)
+			"the node has just stopped, it listens on another address (inet_dist_use_interface, or gonode run --listen), "+
+				"or a firewall rejects the connection").because(err)
 	case errors.As(err, &timeout) && timeout.Timeout():
 		return nil, bad("tcp", target, causePortFiltered, "no response from "+address+", where the node should be listening",
 			"allow that port in firewalls; to set a port range, use erl -kernel inet_dist_listen_min 9100 inet_dist_listen_max 9105",
