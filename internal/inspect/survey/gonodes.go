@@ -14,6 +14,9 @@ import (
 	"gonode/node"
 )
 
+// eventServer is the default name of a Go node's event server.
+const eventServer = "cluster_events"
+
 // goNode holds the query results of a Go node.
 type goNode struct {
 	sees  []string      // the nodes that it is connected to
@@ -32,7 +35,7 @@ func queryGoNode(ctx context.Context, call evaluate.Call) (result goNode) {
 	result.scan = &health.Scan{}
 	_ = call(ctx, "net_kernel", "get_net_ticktime", &result.scan.Settings.TickTime)
 	// Every Go node has the event server, unless it was renamed, but only ProgramProcess reveals a failure.
-	for _, name := range []gen.Atom{contract.ProgramProcess, "cluster_events"} {
+	for _, name := range []gen.Atom{contract.ProgramProcess, eventServer} {
 		if call(ctx, "erlang", "whereis", &result.sentinel, name) == nil { // the atom undefined isn't a pid, so it is an error
 			break
 		}
@@ -84,14 +87,11 @@ func goEndingJob() job {
 		},
 		run: func(ctx context.Context, s *Survey, n member) (store func(*member), err error) {
 			var reason gen.Atom
-			if s.cfg.Seed == "" {
+			if via := s.routeTo(n.Name); via == "" || via == n.Name {
 				reason = s.awaitExit(ctx, n.sentinel)
 			} else {
 				const window = time.Minute
-				s.mu.Lock()
-				gateway := s.gateway
-				s.mu.Unlock()
-				err = s.evaluate(ctx, gateway, window, program("exit"), map[string]any{"Pid": n.sentinel, "Window": window.Milliseconds()}, &reason)
+				err = s.evaluate(ctx, via, window, program("exit"), map[string]any{"Pid": n.sentinel, "Window": window.Milliseconds()}, &reason)
 			}
 			return func(n *member) {
 				switch reason {

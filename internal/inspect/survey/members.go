@@ -25,7 +25,11 @@ func (s *Survey) pulse(ctx context.Context) {
 		peers = s.queryGateway(ctx)
 	}
 	others := s.update(peers)
-	pace.Each(len(others), maxConcurrent, func(i int) { s.queryPulse(ctx, others[i], s.Caller(others[i], pulseTime)) })
+	pace.Each(len(others), maxConcurrent, func(i int) {
+		if name := others[i]; s.openRoute(ctx, name) {
+			s.queryPulse(ctx, name, s.routeTo(name))
+		}
+	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.lastPulse = time.Now()
@@ -42,13 +46,13 @@ func (s *Survey) queryGateway(ctx context.Context) []node.Peer {
 	s.mu.Lock()
 	candidates := []string{s.gateway}
 	for name, n := range s.nodes { // map order is random, so each pulse may pick different fallbacks
-		if name != s.gateway && n.isErlang() && len(candidates) < maxGateways {
+		if name != s.gateway && s.canTakeOver(n) && len(candidates) < maxGateways {
 			candidates = append(candidates, name)
 		}
 	}
 	s.mu.Unlock()
 	for _, name := range candidates {
-		r, ok := s.queryPulse(ctx, name, s.callerVia(name, name, pulseTime))
+		r, ok := s.queryPulse(ctx, name, name)
 		if !ok {
 			continue
 		}
@@ -69,6 +73,15 @@ func (s *Survey) queryGateway(ctx context.Context) []node.Peer {
 		return peers
 	}
 	return nil
+}
+
+// canTakeOver reports whether a member can replace the gateway. A Go node can only if we are already connected to it. The
+// caller must hold the lock.
+func (s *Survey) canTakeOver(n *member) bool {
+	if n.Foreign {
+		return n.Scan != nil && s.route(n.Name) == n.Name
+	}
+	return n.isErlang()
 }
 
 // update makes peers the new list of members, and returns the names that still need a pulse: all visible ones except the
@@ -121,8 +134,10 @@ func (s *Survey) updateMembership() {
 	}
 }
 
-// queryPulse runs pulseQueries on one node and stores the results. It returns true only for an Erlang node that responded.
-func (s *Survey) queryPulse(ctx context.Context, name string, call evaluate.Call) (pulseResult, bool) {
+// queryPulse runs pulseQueries on one node and stores the results. For via, see callerVia. It returns true if the node has
+// listed its peers.
+func (s *Survey) queryPulse(ctx context.Context, name, via string) (pulseResult, bool) {
+	call := s.callerVia(via, name, pulseTime)
 	begin := time.Now()
 	isDue, skipFiles, isErlang := true, false, false
 	s.with(name, func(n *member) {
@@ -139,6 +154,13 @@ func (s *Survey) queryPulse(ctx context.Context, name string, call evaluate.Call
 	var goResult goNode
 	if errors.Is(err, node.ErrUndef) || isRefused && !isErlang {
 		goResult = queryGoNode(ctx, call)
+	}
+	if goResult.scan != nil && via == name { // it is the gateway, or may become it
+		if visible, hidden, err := GoPeers(ctx, s.cfg.Node, name); err == nil {
+			goResult.sees = visible
+			r.hidden = hidden
+		}
+		r.visible = goResult.sees
 	}
 	isDraining := isRefused && !isErlang && goResult.scan == nil && s.isDraining(ctx, name)
 	if ctx.Err() != nil {
@@ -174,22 +196,28 @@ func (s *Survey) queryPulse(ctx context.Context, name string, call evaluate.Call
 		n.Foreign, n.Opaque, n.Scan, n.Sees, n.silentSince = true, false, goResult.scan, goResult.sees, time.Time{}
 		n.SeenAt, n.Program, n.sentinel = begin, cmp.Or(goResult.program, n.Program), cmp.Or(goResult.sentinel, n.sentinel)
 		s.dispatch(ctx, n) // start goEndingJob now, because a program may stop a moment after it has joined
+		n.Record(health.Outcome{}, health.QueryPulse)
 		if goResult.pulse != nil {
 			n.Pulses = keep(n.Pulses, *goResult.pulse)
-			n.Record(health.Outcome{}, health.QueryPulse, health.QuerySettings)
+			n.Record(health.Outcome{}, health.QuerySettings)
 		}
 	case raised:
 		n.Record(health.Outcome{State: health.Failed, Reason: errRaised.Error()}, health.QueryPulse)
 	default:
-		if n.silentSince.IsZero() {
-			n.silentSince = begin
-		}
-		n.Pulses = keep(n.Pulses, health.Pulse{At: r.At, Silent: true})
-		if n.IsSilent() { // back off, because unanswered queries pile up in the connection
-			n.nextPulse = r.At.Add(min(r.At.Sub(n.silentSince), time.Minute))
-		}
+		n.recordSilence(begin, r.At)
 	}
-	return r, err == nil
+	return r, err == nil || goResult.scan != nil
+}
+
+// recordSilence records that the node didn't respond between begin and end.
+func (n *member) recordSilence(begin, end time.Time) {
+	if n.silentSince.IsZero() {
+		n.silentSince = begin
+	}
+	n.Pulses = keep(n.Pulses, health.Pulse{At: end, Silent: true})
+	if n.IsSilent() { // back off, because unanswered queries pile up in the connection
+		n.nextPulse = end.Add(min(end.Sub(n.silentSince), time.Minute))
+	}
 }
 
 // isErlang reports whether the member is a visible Erlang node that has responded before.
@@ -203,9 +231,7 @@ func (n *member) processes() int64 {
 
 // Caller returns a function that makes RPCs to a member, each with the given timeout.
 func (s *Survey) Caller(name string, limit time.Duration) evaluate.Call {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.callerVia(s.gateway, name, limit)
+	return s.callerVia(s.routeTo(name), name, limit)
 }
 
 // callerVia is like Caller, but uses the given gateway, or none if gateway is empty. It never opens a connection to any

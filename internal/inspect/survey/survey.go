@@ -29,8 +29,8 @@ const (
 type Config struct {
 	Node *node.Node // the node that sends the queries
 
-	// Seed is the initial gateway, a member that relays our queries to its peers. If the gateway fails, one of those peers
-	// takes over. If Seed is empty, Node queries its own peers directly.
+	// Seed is the initial gateway, a member that lists its peers and, if it is an Erlang node, relays our queries to them. If
+	// the gateway fails, one of those peers takes over. If Seed is empty, Node queries its own peers directly.
 	Seed string
 
 	// NoTrace turns off the counting of logged errors, which uses a trace session.
@@ -84,6 +84,7 @@ type member struct {
 	sentinel    gen.PID   // see goEndingJob
 	nextPulse   time.Time // when to query an unresponsive node again
 	silentSince time.Time
+	needsRelay  bool // our latest attempt to connect to it has failed; see Survey.route
 	jobs        [jobCount]jobState
 
 	rescan      bool      // an application has stopped since the last scan
