@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -31,6 +33,50 @@ func TestDoctorFindsNoProblemsInConnectedCluster(t *testing.T) {
 			{"all nodes are connected", "doctor a@127.0.0.1 b@127.0.0.1 go@127.0.0.1", 0, "all 3 visible nodes are connected to each other"},
 			{"without a node it looks at this host", "doctor -o wide", 0, "epmd"},
 		})
+	})
+}
+
+func TestCommandsStartFromGoNode(t *testing.T) {
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		a, b := c.Beam("a"), c.Beam("b")
+		harness.Eval(t, a, "pong", "net_adm:ping('b@127.0.0.1')")
+		harness.Connect(t, c.GoNode("go"), a, b)
+		harness.Connect(t, c.GoNode("former", func(cfg *node.Config) { cfg.Hidden = true }), a, b)
+		const doctor = "doctor --error-period 1s --step-timeout 5s "
+		c.VerifyUsages([]harness.Usage{
+			{"doctor checks its peers", doctor + "go@127.0.0.1", 0, "Both nodes are responding"},
+			{"members queries its peers", "members go@127.0.0.1 -o json", 0, `"otp_release"`},
+			{"members lists the peers of a hidden node", "members former@127.0.0.1", 0, "b@127.0.0.1"},
+			{"watch follows the peers of a hidden node", "watch former@127.0.0.1 --until 'up b@127.0.0.1' --for 1m", 0, "b@127.0.0.1"},
+		})
+
+		require.NoError(t, b.Stop())
+		defer b.Cont()
+		members := c.Gonode("members a@127.0.0.1")
+		frozen := c.Gonode("doctor --error-period 1s --timeout 1m go@127.0.0.1")
+		members.Exits(0)
+		require.Contains(t, members.Stderr.String(), "b@127.0.0.1 couldn't be queried: no response")
+		frozen.Exits(1)
+		require.Contains(t, frozen.Stdout.String(), "b is connected, but doesn't answer")
+		require.NotRegexp(t, `ok +(mesh|health)`, frozen.Stdout.String())
+	})
+}
+
+// The command can't connect to picky, so a has to relay the queries.
+func TestDoctorReachesPeerOfGoNodeThroughAnotherPeer(t *testing.T) {
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		a, picky := c.Beam("a"), c.Beam("picky")
+		harness.Eval(t, picky, "ok", "net_kernel:allow(['a@127.0.0.1', 'former@127.0.0.1'])")
+		harness.Eval(t, a, "pong", "net_adm:ping('picky@127.0.0.1')")
+		harness.Connect(t, c.GoNode("former", func(cfg *node.Config) { cfg.Hidden = true }), a, picky)
+		c.VerifyUsages([]harness.Usage{
+			{"both are checked", "doctor --error-period 1s --step-timeout 5s former@127.0.0.1", 0, "Both nodes are responding"},
+		})
+		watch := c.Gonode("watch former@127.0.0.1")
+		harness.Eventually(t, "watch names the peer that refuses it", func() bool {
+			return strings.Contains(watch.Stderr.String(), "can't watch picky@127.0.0.1, a peer of former@127.0.0.1: ")
+		})
+		watch.Stop(syscall.SIGINT)
 	})
 }
 

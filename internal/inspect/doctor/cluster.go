@@ -40,22 +40,22 @@ func (d *Doctor) Cluster(ctx context.Context, from *node.Node, targets []string)
 // mesh explains the missing connections between visible nodes. via maps each node to the survey that queried it.
 func (d *Doctor) mesh(ctx context.Context, c health.Cluster, via map[string]*survey.Survey) []Finding {
 	var found []Finding
-	var visible []string
+	var checked, unchecked []string
 	byName := map[string]*health.Node{}
 	for i := range c.Nodes {
-		a := &c.Nodes[i]
-		byName[a.Name] = a
-		if a.Hidden {
-			found = append(found, Finding{Level: LevelNote, Check: "mesh", Subject: a.Name, Cause: CauseHidden,
-				Text: "it is a hidden node: nodes() doesn't list it, and other nodes don't connect to it automatically"})
-			continue
-		}
-		if !a.Opaque {
-			visible = append(visible, a.Name)
-		}
-		if a.Foreign && a.Scan == nil {
-			found = append(found, Finding{Level: LevelNote, Check: "mesh", Subject: a.Name, Cause: causeNoBEAM,
-				Text: "it isn't an Erlang node, so it can't report which nodes it is connected to"})
+		n := &c.Nodes[i]
+		byName[n.Name] = n
+		switch {
+		case n.Hidden:
+			found = append(found, note("mesh", n.Name, CauseHidden,
+				"it is a hidden node: nodes() doesn't list it, and other nodes don't connect to it automatically"))
+		case n.Foreign && n.Scan == nil:
+			found = append(found, note("mesh", n.Name, causeNoBEAM,
+				"it isn't an Erlang node, so it can't report which nodes it is connected to"))
+		case n.Scan == nil || n.Missing != "":
+			unchecked = append(unchecked, n.Name)
+		default:
+			checked = append(checked, n.Name)
 		}
 	}
 	for _, gap := range c.Gaps {
@@ -65,17 +65,18 @@ func (d *Doctor) mesh(ctx context.Context, c health.Cluster, via map[string]*sur
 			}
 		}
 	}
-	if len(c.Gaps) == 0 {
-		found = append(found, ok("mesh", "", describeFullMesh(visible)))
+	switch {
+	case len(unchecked) > 0:
+		found = append(found, note("mesh", strings.Join(unchecked, " "), health.KindUnchecked,
+			"the connections weren't checked, because the queries didn't complete"))
+	case len(c.Gaps) == 0 && len(checked) > 0:
+		found = append(found, ok("mesh", "", describeFullMesh(checked)))
 	}
 	return found
 }
 
 func describeFullMesh(nodes []string) string {
-	switch len(nodes) {
-	case 0:
-		return "there are no visible nodes"
-	case 1:
+	if len(nodes) == 1 {
 		return nodes[0] + " isn't connected to any other visible node"
 	}
 	return fmt.Sprintf("all %d visible nodes are connected to each other: %s", len(nodes), strings.Join(nodes, " "))
@@ -101,10 +102,13 @@ func (d *Doctor) explainGap(ctx context.Context, a, b *health.Node, via map[stri
 	case own.Cookie != 0 && other.Cookie != 0 && own.Cookie != other.Cookie:
 		return fail(causeCookie, form.DifferentCookies, "set the same cookie for both: erl -setcookie, ~/.erlang.cookie")
 	}
+	network := "each can reach the other, but neither has reconnected since the connection was lost"
 	for _, pair := range [][2]string{{a.Name, b.Name}, {b.Name, a.Name}} {
-		from := pair[0]
-		// If the check itself can't be run, failure is empty and matches neither case below.
-		failure, _ := evaluate.Reach(ctx, via[from].Caller(from, reachTime), pair[1], reachTime/2)
+		from, to := pair[0], pair[1]
+		failure, err := evaluate.Reach(ctx, via[from].Caller(from, reachTime), to, reachTime/2)
+		if err != nil { // Go nodes can't run the check
+			network = "no cause was found, but it couldn't be checked whether " + from + " can reach " + to
+		}
 		switch why := "on " + from + ", " + failure.Reason; failure.Step {
 		case evaluate.StepAddress, evaluate.StepEPMD:
 			return fail(causeDNS, why, "correct /etc/hosts, the DNS or ERL_EPMD_PORT of "+from)
@@ -118,10 +122,19 @@ func (d *Doctor) explainGap(ctx context.Context, a, b *health.Node, via map[stri
 		f.Level = LevelNote
 		return f
 	}
-	return fail(causeMeshHole,
-		"each can reach the other, but neither has reconnected since the connection was lost",
-		"run net_kernel:connect_node('"+b.Name+"') on "+a.Name+", and check both logs if it returns false; "+
-			"gonode run --form does this automatically")
+	return fail(causeMeshHole, network, howToConnect(a, b))
+}
+
+// howToConnect returns the remedy for two nodes that aren't connected, although nothing is known to prevent it.
+func howToConnect(a, b *health.Node) string {
+	if b.Foreign {
+		a, b = b, a
+	}
+	if a.Foreign {
+		return "run gonode explain " + b.Name + " on the host of " + a.Name + ", which shows whether a strategy has found the node"
+	}
+	return "run net_kernel:connect_node('" + b.Name + "') on " + a.Name + ", and check both logs if it returns false; " +
+		"gonode run --form does this automatically"
 }
 
 func atoi(s string) int {

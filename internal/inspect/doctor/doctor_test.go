@@ -78,7 +78,6 @@ func TestEPMDDescriptionIncludesOwnerAndNodes(t *testing.T) {
 }
 
 func TestDescribeFullMesh(t *testing.T) {
-	require.Equal(t, "there are no visible nodes", describeFullMesh(nil))
 	require.Equal(t, "a@h isn't connected to any other visible node", describeFullMesh([]string{"a@h"}))
 	require.Equal(t, "all 2 visible nodes are connected to each other: a@h b@h", describeFullMesh([]string{"a@h", "b@h"}))
 }

@@ -60,6 +60,10 @@ func ok(check, subject, text string) Finding {
 	return Finding{Level: LevelOK, Check: check, Subject: subject, Text: text}
 }
 
+func note(check, subject, cause, text string) Finding {
+	return Finding{Level: LevelNote, Check: check, Subject: subject, Cause: cause, Text: text}
+}
+
 func bad(check, subject, cause, text, fix string) Finding {
 	return Finding{Level: LevelBad, Check: check, Subject: subject, Cause: cause, Text: text, Fix: fix}
 }

@@ -60,15 +60,52 @@ func healthFindings(c health.Cluster) []Finding {
 			Fix:     strings.Join(append([]string{p.Fix}, p.Run...), "\n"),
 		})
 	}
+	if late := nodesWhere(c, isLate); late != "" {
+		found = append(found, Finding{Level: LevelWarn, Check: "health", Subject: late, Cause: health.KindUnchecked,
+			Text: "not checked, because there was no response within the time limit",
+			Fix:  "run the command again with a longer --timeout"})
+	}
 	checked, notChecked := health.Checked(c)
 	if len(found) == 0 {
-		found = append(found, ok("health", "", checked+" Finished at "+time.Now().UTC().Format(time.TimeOnly)+" UTC."))
-		if !strings.Contains(checked, "Checked: ") {
-			found[0].Level, found[0].Cause = LevelNote, health.KindUnchecked
-		}
+		found = append(found, summary(checked))
+	} else if foreign := nodesWhere(c, hasNoStatistics); foreign != "" { // the summary would have mentioned them
+		found = append(found, note("health", foreign, health.KindUnchecked,
+			"not checked, because only Erlang nodes, and Go nodes built with package daemon, report their health"))
 	}
 	if notChecked != "" {
-		found = append(found, Finding{Level: LevelNote, Check: "health", Cause: health.KindUnchecked, Text: notChecked})
+		found = append(found, note("health", "", health.KindUnchecked, notChecked))
 	}
 	return found
 }
+
+// summary returns the finding for a cluster without problems. It is only ok if something was checked.
+func summary(checked string) Finding {
+	text := checked + " Finished at " + time.Now().UTC().Format(time.TimeOnly) + " UTC."
+	if !strings.Contains(checked, "Checked: ") {
+		return note("health", "", health.KindUnchecked, text)
+	}
+	return ok("health", "", text)
+}
+
+// nodesWhere returns the names of the visible nodes that match, as the Subject of a finding.
+func nodesWhere(c health.Cluster, matches func(*health.Node) bool) string {
+	var names []string
+	for _, n := range c.Nodes {
+		if !n.Hidden && matches(&n) {
+			names = append(names, n.Name)
+		}
+	}
+	return strings.Join(names, " ")
+}
+
+// isLate reports whether a node has never responded, but the survey ended before that could count as a problem.
+func isLate(n *health.Node) bool {
+	if _, responded := n.Latest(); responded || n.Foreign {
+		return false
+	}
+	isReported := n.IsSilent() || n.Missing != "" || n.Outcomes[health.QueryPulse].State == health.Failed
+	return !isReported
+}
+
+// hasNoStatistics reports whether a node provides none of the data that the health rules need.
+func hasNoStatistics(n *health.Node) bool { return n.Foreign && len(n.Pulses) == 0 }

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -88,6 +89,13 @@ func (d *Doctor) localEPMD(ctx context.Context) Finding {
 	ctx, cancel := context.WithTimeout(ctx, localEPMDTime)
 	defer cancel()
 	names, err := d.epmdClient().Names(ctx, "localhost")
+	if e, failed := errors.AsType[*epmd.Error](err); failed {
+		switch e.Reason {
+		case epmd.ReasonTimeout, epmd.ReasonClosed, epmd.ReasonProtocol: // the port is in use, so no other epmd can start
+			cause, fix := e.Advice()
+			return Finding{Level: LevelWarn, Check: "epmd", Cause: causeEPMD, Err: err, Text: cause, Fix: fix}
+		}
+	}
 	if err != nil {
 		return Finding{Level: LevelNote, Check: "epmd", Cause: causeNoEPMD, Err: err, Text: "epmd is not running on this host",
 			Fix: "you don't need it to connect to other hosts; the first node on this host starts it"}

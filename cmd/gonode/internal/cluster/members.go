@@ -13,6 +13,7 @@ import (
 	"gonode/daemon/admin"
 	"gonode/internal/cli"
 	"gonode/internal/cli/output"
+	"gonode/internal/inspect/health"
 	"gonode/internal/util/pace"
 )
 
@@ -76,14 +77,15 @@ func (f *sourceFlags) find(a *cli.App) (*daemon, error) {
 
 // Members returns the command that lists the members of a cluster.
 func Members(a *cli.App) *cobra.Command {
-	var f sourceFlags
+	f := sourceFlags{Flags: remote.Flags{ReachesPeers: true}}
 	var out cli.OutputFlags
 	var watch bool
 	var timeout, interval time.Duration
 	cmd := &cobra.Command{
 		Use:   "members [NODE]",
 		Short: "List the nodes of a cluster",
-		Long: `List the nodes that NODE is connected to, with their OTP releases and round-trip times.
+		Long: `List the nodes that NODE is connected to, with their OTP releases and round-trip times. Only an Erlang node
+measures these times on request.
 
 Without NODE, query the local node started with gonode run. The list then includes unreachable nodes, and shows
 when each node came up, how it was discovered, and why it last went down. That node measures OTP releases and
@@ -119,6 +121,9 @@ round-trip times only if it runs with --http. On a terminal, empty columns are l
 				if !found.Ready && !watch {
 					a.Notef("%s is not ready: %s", found.Node, found.Missing)
 				}
+				if len(args) > 0 && isFirst {
+					noteUnqueried(a, found.Members)
+				}
 				if err := list.print(found.Members); err != nil || !watch || !pace.Sleep(ctx, interval) {
 					return err
 				}
@@ -132,6 +137,15 @@ round-trip times only if it runs with --http. On a terminal, empty columns are l
 	out.Add(fs)
 	f.add(fs)
 	return cmd
+}
+
+// noteUnqueried explains why the release and the round-trip time of some members are unknown.
+func noteUnqueried(a *cli.App, members []admin.Member) {
+	for _, m := range members {
+		if m.LastError != "" {
+			a.Notef("%s couldn't be queried: %s", health.Printable(m.Node), health.Printable(m.LastError))
+		}
+	}
 }
 
 // member is a row of the output. Only gonode run reports the last two fields.

@@ -22,6 +22,7 @@ import (
 	"gonode/dist/handshake"
 	"gonode/internal/cli"
 	"gonode/internal/format/eventjson"
+	"gonode/internal/inspect/health"
 	"gonode/internal/otp/visitor"
 	"gonode/internal/util/pace"
 	"gonode/node"
@@ -151,7 +152,10 @@ func (f *watchFlags) watchAs(ctx context.Context, a *cli.App, cfg node.Config, t
 			for first := true; ; first = false {
 				err := n.Connect(ctx, target)
 				switch {
-				case err == nil || ctx.Err() != nil:
+				case ctx.Err() != nil:
+					return
+				case err == nil:
+					connectPeers(ctx, a, remote.Target{From: n, Name: target})
 					return
 				case isPermanent(err), f.Name == "" && errors.Is(err, handshake.ErrAlive):
 					cancel(refusal{err})
@@ -176,6 +180,19 @@ func (f *watchFlags) watchAs(ctx context.Context, a *cli.App, cfg node.Config, t
 	attempts.Wait()
 	return err
 }
+
+// connectPeers connects to the target's current peers, and reports those that can't be watched. Discovery keeps trying them.
+func connectPeers(ctx context.Context, a *cli.App, t remote.Target) {
+	peers, _ := t.VisiblePeers(ctx) // C and Java nodes have none
+	pace.Each(len(peers), maxDials, func(i int) {
+		if err := t.From.Connect(ctx, peers[i]); err != nil && ctx.Err() == nil {
+			a.Report(fmt.Errorf("can't watch %s, a peer of %s: %w", health.Printable(peers[i]), t.Name, err))
+		}
+	})
+}
+
+// maxDials is the maximum number of concurrent attempts in connectPeers.
+const maxDials = 16
 
 // refusal is the cancellation cause when a node refuses the connection.
 type refusal struct{ error }

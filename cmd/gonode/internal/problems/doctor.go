@@ -173,6 +173,7 @@ func (f *doctorFlags) examine(ctx context.Context, a *cli.App, fs *pflag.FlagSet
 	if err != nil {
 		return found, err
 	}
+	cfg.SetupTime = min(cfg.SetupTime, f.step) // the peers of a Go node are connected while the timeout is running
 	if d.Unnamed {
 		cfg.NamedBy = reached[0]
 	}

@@ -32,7 +32,8 @@ func Open(a *cli.App) *cobra.Command {
 		Short: "Open a dashboard of a cluster and its problems",
 		Long: "Open a dashboard in the browser that shows NODE's cluster, its problems, and how to fix them. The\n" +
 			"command connects to NODE as a hidden node, and queries all other nodes through it, or through another member\n" +
-			"if NODE goes away. It loads no code on them, and leaves nothing behind.\n\n" +
+			"if NODE goes away. If NODE is a Go node, it connects to each of them. It loads no code on them, and leaves\n" +
+			"nothing behind.\n\n" +
 			"The dashboard is available only to users of this host who know its URL. Press Ctrl-C to stop it. If there\n" +
 			"is no display, the command only prints the URL. To run it on a remote host, forward a port:\n\n" +
 			"  ssh -t -L 9140:localhost:9140 HOST gonode open NODE --http 9140\n\n" +

@@ -15,19 +15,21 @@ import (
 
 	"gonode/daemon/admin"
 	"gonode/etf"
+	"gonode/internal/inspect/survey"
 	"gonode/internal/util/pace"
 	"gonode/node"
 )
 
-// Nodes returns the target, followed by its visible and hidden peers other than the local node. It doesn't set Release
+// nodes returns the target, followed by its visible and hidden peers other than the local node. It doesn't set Release
 // or RTT.
-func (t Target) Nodes(ctx context.Context) ([]admin.Member, error) {
-	members, err := t.nodesInfo(ctx)
-	if errors.Is(err, node.ErrUndef) { // not an Erlang node
-		members, err = t.nodesOnly(ctx)
+func (t Target) nodes(ctx context.Context) (members []admin.Member, isErlang bool, err error) {
+	members, err = t.nodesInfo(ctx)
+	isErlang = !errors.Is(err, node.ErrUndef)
+	if !isErlang {
+		members, err = t.goPeers(ctx)
 	}
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	self := admin.Member{Node: t.Name, Status: "up", Kind: admin.KindSelf}
 	for _, p := range t.From.Nodes() {
@@ -37,7 +39,19 @@ func (t Target) Nodes(ctx context.Context) ([]admin.Member, error) {
 	}
 	members = slices.DeleteFunc(members, func(m admin.Member) bool { return m.Node == t.From.Name() })
 	slices.SortFunc(members, func(a, b admin.Member) int { return cmp.Compare(a.Node, b.Node) })
-	return append([]admin.Member{self}, members...), nil
+	return append([]admin.Member{self}, members...), isErlang, nil
+}
+
+// VisiblePeers is like Visible, but also returns the visible peers of a hidden Go node.
+func (t Target) VisiblePeers(ctx context.Context) ([]string, error) {
+	members, _, err := t.nodes(ctx)
+	var names []string
+	for _, m := range members {
+		if m.Kind == admin.KindVisible {
+			names = append(names, m.Node)
+		}
+	}
+	return names, err
 }
 
 // nodesInfo lists the target's peers with net_kernel:nodes_info/0, which returns {ok, [{Node, Properties}]}.
@@ -113,12 +127,18 @@ func netAddress(term any) string {
 	return net.JoinHostPort(bytes.String(), strconv.FormatInt(port, 10))
 }
 
-// nodesOnly calls erlang:nodes/0, which non-Erlang nodes also support.
-func (t Target) nodesOnly(ctx context.Context) ([]admin.Member, error) {
-	names, err := t.Visible(ctx)
+// goPeers lists the peers of a Go node.
+func (t Target) goPeers(ctx context.Context) ([]admin.Member, error) {
+	visible, hidden, err := survey.GoPeers(ctx, t.From, t.Name)
+	if err != nil { // it has no event server
+		visible, err = t.Visible(ctx)
+	}
 	var members []admin.Member
-	for _, name := range names {
+	for _, name := range visible {
 		members = append(members, admin.Member{Node: name, Status: "up", Kind: admin.KindVisible})
+	}
+	for _, name := range hidden {
+		members = append(members, admin.Member{Node: name, Status: "up", Kind: admin.KindHidden})
 	}
 	return members, err
 }
@@ -145,44 +165,81 @@ const memberTime = 2 * time.Second
 // maxConcurrent is the maximum number of members that are queried at the same time.
 const maxConcurrent = 16
 
-// Members is like Nodes, but also sets Release and RTT. The queries go through the target, so the local node doesn't
-// connect to the other members.
+// Members returns the target, followed by its visible and hidden peers other than the local node. If a peer doesn't
+// respond, its LastError says so.
+//
+// The queries go through an Erlang target, so the local node doesn't connect to the other members. A Go target can't relay
+// them. Its visible peers are queried directly, which needs Flags.ReachesPeers, and they have no RTT.
 func (t Target) Members(ctx context.Context) ([]admin.Member, error) {
-	members, err := t.Nodes(ctx)
+	members, isErlang, err := t.nodes(ctx)
 	if err != nil {
 		return nil, err
 	}
 	pace.Each(len(members), maxConcurrent, func(i int) {
 		ctx, cancel := context.WithTimeout(ctx, memberTime)
 		defer cancel()
-		t.fill(ctx, &members[i])
+		switch m := &members[i]; {
+		case m.Kind == admin.KindSelf:
+			t.querySelf(ctx, m)
+		case isErlang:
+			t.queryThrough(ctx, m)
+		case m.Kind == admin.KindVisible:
+			t.queryDirectly(ctx, m)
+		}
 	})
 	return members, ctx.Err()
 }
 
-// fill sets a member's OTP release and round-trip time.
-func (t Target) fill(ctx context.Context, m *admin.Member) {
-	if m.Kind == admin.KindSelf {
-		if rtt, err := t.From.Ping(ctx, m.Node); err == nil {
-			m.RTT = new(float64(rtt.Microseconds()) / 1000)
-		}
-		m.Release, _ = t.release(ctx)
-		return
+// querySelf sets the target's OTP release, and its round-trip time from the local node.
+func (t Target) querySelf(ctx context.Context, m *admin.Member) {
+	if rtt, err := t.From.Ping(ctx, m.Node); err == nil {
+		m.RTT = new(float64(rtt.Microseconds()) / 1000)
 	}
+	m.Release, _ = t.release(ctx)
+}
+
+// queryThrough has the target find out a member's OTP release and round-trip time.
+func (t Target) queryThrough(ctx context.Context, m *admin.Member) {
 	name := gen.Atom(m.Node)
 	release, err := t.Call(ctx, "erpc", "call", name, gen.Atom("erlang"), gen.Atom("system_info"),
-		etf.List{gen.Atom("otp_release")}, int64(memberTime/time.Millisecond))
-	if err == nil {
+		etf.List{gen.Atom("otp_release")}, memberTime.Milliseconds())
+	switch {
+	case err == nil:
 		m.Release, _ = etf.Text(release)
-	}
-	if e, ok := errors.AsType[*node.Exception](err); ok && etf.Equal(e.Reason, etf.Tuple{gen.Atom("erpc"), gen.Atom("notsup")}) {
+	case isERPCError(err, "notsup"):
 		return // a C node may not respond to a ping, and net_adm:ping/1 disconnects a node whose response is wrong
+	case isERPCError(err, "timeout"), errors.Is(err, context.DeadlineExceeded):
+		m.LastError = noResponse
+		return
 	}
 	timed, err := t.Call(ctx, "timer", "tc", gen.Atom("net_adm"), gen.Atom("ping"), etf.List{name})
-	if pair, ok := timed.(etf.Tuple); err == nil && ok && len(pair) == 2 && pair[1] == gen.Atom("pong") {
+	if err != nil {
+		return
+	}
+	if pair, _ := timed.(etf.Tuple); len(pair) == 2 && pair[1] == gen.Atom("pong") {
 		micros, _ := pair[0].(int64)
 		m.RTT = new(float64(micros) / 1000)
 	}
+}
+
+// queryDirectly connects to a member, and sets its OTP release.
+func (t Target) queryDirectly(ctx context.Context, m *admin.Member) {
+	var err error
+	m.Release, err = Target{From: t.From, Name: m.Node}.release(ctx)
+	if failed, ok := errors.AsType[*node.ConnectError](err); ok {
+		cause, _ := failed.Advice()
+		m.LastError = "can't connect to it from here: " + cause
+	} else if errors.Is(err, context.DeadlineExceeded) {
+		m.LastError = noResponse
+	}
+}
+
+var noResponse = "no response within " + memberTime.String()
+
+// isERPCError reports whether err is the exception {erpc, reason}.
+func isERPCError(err error, reason gen.Atom) bool {
+	e, ok := errors.AsType[*node.Exception](err)
+	return ok && etf.Equal(e.Reason, etf.Tuple{gen.Atom("erpc"), reason})
 }
 
 func (t Target) release(ctx context.Context) (string, error) {

@@ -32,7 +32,8 @@ type Flags struct {
 
 	Listens int // the target's port; if 0, it is looked up in epmd
 
-	Reconnects bool // whether the node from Open reconnects after losing the connection
+	Reconnects   bool // whether the node from Open reconnects after losing the connection
+	ReachesPeers bool // whether it may connect to other nodes than the target; Reconnects implies that
 }
 
 // Add adds the flags to fs. usage describes --name.
@@ -189,6 +190,9 @@ func (f *Flags) open(ctx context.Context, a *cli.App, target, at string, timeout
 	var connected atomic.Bool
 	resolve := cfg.Resolve
 	cfg.Resolve = func(ctx context.Context, name string) (string, error) {
+		if name != target && f.ReachesPeers {
+			return resolve(ctx, name)
+		}
 		if connected.Load() && !f.Reconnects {
 			return "", errLost
 		}
