@@ -45,7 +45,7 @@ const (
 // Deliver queues a message for a separate goroutine, because formatting it may require a call to the sender's node.
 func (c *console) Deliver(m process.Message) error {
 	if _, _, ok := ioRequest(m.Body); !ok && !isLogEvent(m.Body) {
-		if t, _ := m.Body.(etf.Tuple); len(t) == 3 && t[0] == gen.Atom("io_reply") { // the response to printNoShell's request
+		if _, tag := tagged(m.Body, 3); tag == "io_reply" { // the response to printNoShell's request
 			return nil
 		}
 		return gen.ErrProcessUnknown
@@ -53,7 +53,7 @@ func (c *console) Deliver(m process.Message) error {
 	size := process.SizeOf(m.Body)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.queue) >= maxQueue || len(c.queue) > 0 && c.size+size > maxQueueSize {
+	if !c.hasRoom(size) {
 		if from, as, ok := ioRequest(m.Body); ok {
 			// Drop the output, but reply ok, because an error would crash the sender.
 			_ = m.Reply(from, etf.Tuple{gen.Atom("io_reply"), as, gen.Atom("ok")})
@@ -69,26 +69,45 @@ func (c *console) Deliver(m process.Message) error {
 	return nil
 }
 
+// hasRoom reports whether a message of the given size fits into the queue. The caller holds mu.
+func (c *console) hasRoom(size int) bool {
+	if len(c.queue) == 0 {
+		return true
+	}
+	return len(c.queue) < maxQueue && c.size+size <= maxQueueSize
+}
+
+// run handles the queued messages.
 func (c *console) run() {
 	for {
-		c.mu.Lock()
-		if len(c.queue) == 0 {
-			close(c.idle)
-			c.idle, c.queue = nil, nil
-			c.mu.Unlock()
+		m, ok := c.take()
+		if !ok {
 			return
 		}
-		m := c.queue[0]
-		c.queue[0] = process.Message{}
-		c.queue = c.queue[1:]
-		c.size -= process.SizeOf(m.Body)
-		c.mu.Unlock()
-		if from, as, ok := ioRequest(m.Body); ok {
-			_ = m.Reply(from, etf.Tuple{gen.Atom("io_reply"), as, c.handleIO(&m, m.Body.(etf.Tuple)[3])})
+		body := m.Body.(etf.Tuple)
+		if from, as, ok := ioRequest(body); ok {
+			_ = m.Reply(from, etf.Tuple{gen.Atom("io_reply"), as, c.handleIO(&m, body[3])})
 		} else {
-			c.log(&m, m.Body.(etf.Tuple))
+			c.log(&m, body)
 		}
 	}
+}
+
+// take removes and returns the oldest message. If there is none, it marks the console as idle and returns false.
+func (c *console) take() (m process.Message, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.queue) == 0 {
+		close(c.idle)
+		c.idle = nil
+		c.queue = nil
+		return m, false
+	}
+	m = c.queue[0]
+	c.queue[0] = process.Message{}
+	c.queue = c.queue[1:]
+	c.size -= process.SizeOf(m.Body)
+	return m, true
 }
 
 // wait blocks until the queue is empty or ctx is done.
@@ -107,8 +126,8 @@ func (c *console) wait(ctx context.Context) {
 
 // ioRequest returns From and ReplyAs if message is {io_request, From, ReplyAs, Request}.
 func ioRequest(message any) (from gen.PID, as any, ok bool) {
-	t, _ := message.(etf.Tuple)
-	if len(t) != 4 || t[0] != gen.Atom("io_request") {
+	t, tag := tagged(message, 4)
+	if tag != "io_request" {
 		return from, nil, false
 	}
 	from, ok = t[1].(gen.PID)
@@ -124,7 +143,10 @@ func (c *console) handleIO(m *process.Message, request any) any {
 	switch t[0] {
 	case gen.Atom("put_chars"):
 		text, ok := c.chars(m, t)
-		if !ok || !c.print(m, text) {
+		if ok {
+			ok = c.print(m, text)
+		}
+		if !ok {
 			return etf.Tuple{gen.Atom("error"), gen.Atom("put_chars")}
 		}
 		return gen.Atom("ok")
@@ -147,7 +169,10 @@ func (c *console) chars(m *process.Message, t etf.Tuple) (string, bool) {
 	if len(t) == 5 {
 		function, _ := t[3].(gen.Atom)
 		args, _ := t[4].(etf.List)
-		if t[2] != gen.Atom("io_lib") || c.callSender(m, "io_lib", function, args, &chars) != nil {
+		if t[2] != gen.Atom("io_lib") {
+			return "", false
+		}
+		if err := c.callSender(m, "io_lib", function, args, &chars); err != nil {
 			return "", false
 		}
 	}
@@ -174,13 +199,17 @@ func (c *console) print(m *process.Message, text string) bool {
 // isLogEvent reports whether a message is {log, Level, Format, Args, Meta} or {log, Level, TextOrReport, Meta}.
 func isLogEvent(message any) bool {
 	t, _ := message.(etf.Tuple)
-	return (len(t) == 4 || len(t) == 5) && t[0] == gen.Atom("log")
+	if len(t) != 4 && len(t) != 5 {
+		return false
+	}
+	return t[0] == gen.Atom("log")
 }
 
 // log writes a log event to c.out, or logs it if c.out is nil.
 func (c *console) log(m *process.Message, event etf.Tuple) {
 	level, _ := event[1].(gen.Atom)
-	text, from := c.logText(m, event), m.From
+	text := c.logText(m, event)
+	from := m.From
 	if pid, ok := valueOf(event[len(event)-1], "pid").(gen.PID); ok {
 		from = pid
 	}
@@ -194,25 +223,12 @@ func (c *console) log(m *process.Message, event etf.Tuple) {
 // logText returns the text of a log event. The sender's node formats it, because only that node has the callbacks that
 // format reports.
 func (c *console) logText(m *process.Message, event etf.Tuple) string {
-	content, meta := event[2], event[len(event)-1]
-	var message any = etf.Tuple{gen.Atom("string"), content}
-	list, _ := content.(etf.List)
-	first := any(nil)
-	if len(list) > 0 {
-		first = list[0]
-	}
-	_, isPair := first.(etf.Tuple)
-	_, isMap := content.(etf.Map)
-	switch {
-	case len(event) == 5:
-		message = etf.Tuple{content, event[3]}
-	case isMap || isPair:
-		message = etf.Tuple{gen.Atom("report"), content}
-	}
+	content := event[2]
+	meta := event[len(event)-1]
 	var chars any
 	err := c.callSender(m, "logger_formatter", "format", etf.List{
 		etf.Map{
-			{Key: gen.Atom("level"), Value: event[1]}, {Key: gen.Atom("msg"), Value: message},
+			{Key: gen.Atom("level"), Value: event[1]}, {Key: gen.Atom("msg"), Value: logMessage(event)},
 			{Key: gen.Atom("meta"), Value: meta},
 		},
 		etf.Map{{Key: gen.Atom("single_line"), Value: false}, {Key: gen.Atom("template"), Value: etf.List{gen.Atom("msg")}}},
@@ -221,6 +237,29 @@ func (c *console) logText(m *process.Message, event etf.Tuple) string {
 		return truncateForLog(strings.TrimSpace(text))
 	}
 	return etf.FormatLimit(content, maxLogText)
+}
+
+// logMessage returns the message of a log event as logger_formatter expects it: {Format, Args}, {report, Report} or
+// {string, Text}.
+func logMessage(event etf.Tuple) etf.Tuple {
+	content := event[2]
+	switch {
+	case len(event) == 5:
+		return etf.Tuple{content, event[3]}
+	case isReport(content):
+		return etf.Tuple{gen.Atom("report"), content}
+	}
+	return etf.Tuple{gen.Atom("string"), content}
+}
+
+// isReport reports whether the content of a log event is a map or a list of pairs.
+func isReport(content any) bool {
+	if list, _ := content.(etf.List); len(list) > 0 {
+		_, isPair := list[0].(etf.Tuple)
+		return isPair
+	}
+	_, isMap := content.(etf.Map)
+	return isMap
 }
 
 // callSender calls a function on the node that m came from.

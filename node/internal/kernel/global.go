@@ -63,7 +63,8 @@ func (g *globalNameServer) lock(id lockRequest, in *process.Inbound) bool {
 	if !added {
 		return granted
 	}
-	m, err := g.kernel.table.Relations.Monitor(in.Conn, g.kernel.cfg.Self, dist.Signal{To: holder}, func(gen.Ref, error) { locks.remove(id, holder) })
+	release := func(gen.Ref, error) { locks.remove(id, holder) }
+	m, err := g.kernel.table.Relations.Monitor(in.Conn, g.kernel.cfg.Self, dist.Signal{To: holder}, release)
 	if err != nil {
 		locks.remove(id, holder)
 	} else {
@@ -76,8 +77,8 @@ func (g *globalNameServer) lock(id lockRequest, in *process.Inbound) bool {
 // Node, {locker, _, Known, _}}. known lists the other members of the peer's cluster, which this node can't learn from any
 // other message.
 func parseInitConnect(m process.Message) (known []gen.Atom, ok bool) {
-	init, isInit := m.Body.(etf.Tuple)
-	if !m.Cast || !isInit || len(init) != 4 || init[0] != gen.Atom("init_connect") {
+	init, tag := tagged(m.Body, 4)
+	if !m.Cast || tag != "init_connect" {
 		return nil, false
 	}
 	locker, isLocker := init[3].(etf.Tuple)
@@ -113,8 +114,8 @@ type lockRequest struct {
 
 // parseLockRequest parses {set_lock, {ResourceId, LockRequesterId}} and {del_lock, ...}.
 func parseLockRequest(request any) (lockRequest, bool) {
-	t, ok := request.(etf.Tuple)
-	if !ok || len(t) != 2 || t[0] != gen.Atom("set_lock") && t[0] != gen.Atom("del_lock") {
+	t, tag := tagged(request, 2)
+	if tag != "set_lock" && tag != "del_lock" {
 		return lockRequest{}, false
 	}
 	id, ok := t[1].(etf.Tuple)
@@ -122,7 +123,7 @@ func parseLockRequest(request any) (lockRequest, bool) {
 		return lockRequest{}, false
 	}
 	return lockRequest{
-		release:   t[0] == gen.Atom("del_lock"),
+		release:   tag == "del_lock",
 		resource:  etf.KeyOf(id[0]),
 		requester: etf.KeyOf(id[1]),
 	}, true
@@ -160,7 +161,8 @@ func (s *locks) add(id lockRequest, holder gen.PID, max int) (granted, added boo
 	}
 	if l == nil {
 		if s.held == nil {
-			s.held, s.holders = make(map[etf.Key]*lock), make(map[gen.Atom]int)
+			s.held = make(map[etf.Key]*lock)
+			s.holders = make(map[gen.Atom]int)
 		}
 		l = &lock{requester: id.requester, holders: make(map[gen.PID]*process.Monitor)}
 		s.held[id.resource] = l
@@ -194,7 +196,8 @@ func (s *locks) remove(id lockRequest, holder gen.PID) *process.Monitor {
 		return nil
 	}
 	delete(l.holders, holder)
-	if s.holders[holder.Node]--; s.holders[holder.Node] == 0 {
+	s.holders[holder.Node]--
+	if s.holders[holder.Node] == 0 {
 		delete(s.holders, holder.Node)
 	}
 	if len(l.holders) == 0 {

@@ -13,7 +13,7 @@ const netKernelName gen.Atom = "net_kernel"
 type netKernel struct{ noopTarget }
 
 func (netKernel) Call(in *process.Inbound) {
-	if t, ok := in.Request.(etf.Tuple); ok && len(t) == 2 && t[0] == gen.Atom("is_auth") {
+	if _, tag := tagged(in.Request, 2); tag == "is_auth" {
 		in.Post(gen.Atom("yes"))
 		return
 	}

@@ -109,7 +109,10 @@ func (c Call) VersionQuery() (o Outcome, ok bool) {
 		return o, false
 	}
 	var item gen.Atom
-	if err := etf.Convert(c.Args[0], &item); err != nil || item != "otp_release" && item != "version" {
+	if err := etf.Convert(c.Args[0], &item); err != nil {
+		return o, false
+	}
+	if item != "otp_release" && item != "version" {
 		return o, false
 	}
 	return c.unsupported(NoSystemInfo(item)), true

@@ -20,12 +20,17 @@ const scopeTimeout = 10 * time.Second
 // scope.
 func (k *Kernel) Undeliverable(m process.Message) {
 	c, name := m.Conn, m.Name
-	discover, ok := m.Body.(etf.Tuple)
-	if !ok || len(discover) < 2 || discover[0] != gen.Atom("discover") || name == "" {
+	discover, _ := m.Body.(etf.Tuple)
+	if len(discover) < 2 || discover[0] != gen.Atom("discover") {
 		return
 	}
 	scope, ok := discover[1].(gen.PID)
-	if !ok || !c.Peer.Protected.Learn(name, scope) || len(discover) > 2 {
+	if !ok || name == "" {
+		return
+	}
+	learned := c.Peer.Protected.Learn(name, scope)
+	hasVersion := len(discover) > 2
+	if !learned || hasVersion {
 		return
 	}
 	go func() { // exits after scopeTimeout at the latest

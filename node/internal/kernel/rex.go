@@ -40,16 +40,23 @@ func (r rex) Deliver(m process.Message) error {
 		_ = m.Reply(caller, etf.Tuple{gen.Atom("features_reply"), self, etf.List{gen.Atom("erpc")}})
 	case len(request) == 3 && request[0] == gen.Atom("sbcast"):
 		name, _ := request[1].(gen.Atom)
-		var result any = self
-		if _, found := r.kernel.table.Whereis(name); !found {
-			result = etf.Tuple{gen.Atom("nonexisting_name"), name}
-		}
-		_ = r.kernel.table.Signal(m.Conn, &dist.Signal{Kind: dist.KindSend, From: m.From, Target: dist.ToName, ToName: name, Message: request[2]})
+		result := r.sbcast(&m, name, request[2])
 		_ = m.Reply(caller, etf.Tuple{rexName, self, result})
 	default:
 		r.run(m.Conn, m.From, m.Trace, request, func(result any) { r.reply(&m, caller, request, result) })
 	}
 	return nil
+}
+
+// sbcast passes a message from the sender of m to a registered process, and returns the result for rpc:sbcast/3.
+func (r rex) sbcast(m *process.Message, name gen.Atom, message any) any {
+	_, found := r.kernel.table.Whereis(name)
+	sig := dist.Signal{Kind: dist.KindSend, From: m.From, Target: dist.ToName, ToName: name, Message: message}
+	_ = r.kernel.table.Signal(m.Conn, &sig)
+	if !found {
+		return etf.Tuple{gen.Atom("nonexisting_name"), name}
+	}
+	return r.kernel.cfg.Self.Node
 }
 
 // reply sends the result of a function. If the result can't be encoded, the caller gets an error instead.
@@ -84,8 +91,8 @@ func (r rex) run(c *peers.Conn, from gen.PID, trace *process.Trace, request any,
 
 // parseRexCall parses {call | block_call | cast, Module, Function, Args, GroupLeader}.
 func parseRexCall(request any) (call Call, ok bool) {
-	t, _ := request.(etf.Tuple)
-	if len(t) != 5 || t[0] != gen.Atom("call") && t[0] != gen.Atom("block_call") && t[0] != gen.Atom("cast") {
+	t, tag := tagged(request, 5)
+	if tag != "call" && tag != "block_call" && tag != "cast" {
 		return call, false
 	}
 	module, isModule := t[1].(gen.Atom)

@@ -44,30 +44,47 @@ func (k *Kernel) Spawn(c *peers.Conn, sig *dist.Signal) {
 	s := parseSpawn(sig)
 	s.kernel = k
 	s.conn = c
-	reply := dist.Signal{Kind: dist.KindSpawnReply, From: k.cfg.Self, To: sig.From, Ref: sig.Ref, Result: s.refused}
 	if s.refused == "" {
-		s.job, reply.Result = k.table.Jobs.New(c.Name, c.Flags(), s.isERPC())
+		s.job, s.refused = s.newJob(sig)
 	}
-	if s.job != nil && !s.job.Attach(c, sig, s.link, s.monitor) {
-		reply.Result = process.SystemLimit
-		s.job.Discard(process.SystemLimit)
-		s.job = nil
-	}
-	if s.job != nil {
-		reply.From = s.job.PID
-		reply.Result = s.job.PID
-		if s.link {
-			reply.SpawnFlags |= dist.SpawnLinked
-		}
-		if s.monitor {
-			reply.SpawnFlags |= dist.SpawnMonitored
-		}
-	}
+	reply := s.reply(sig.Ref)
 	s.trace, reply.Token = process.SpawnTrace(sig.Token)
 	_ = c.Post(&reply) // fails only if the connection is closing
 	if s.job != nil {
 		s.job.Run(c, s.run)
 	}
+}
+
+// newJob creates the process with its link and monitor, or returns the reason for refusing the request.
+func (s *spawn) newJob(sig *dist.Signal) (*process.Job, gen.Atom) {
+	job, refusal := s.kernel.table.Jobs.New(s.conn.Name, s.conn.Flags(), s.isERPC())
+	if job == nil {
+		return nil, refusal
+	}
+	if !job.Attach(s.conn, sig, s.link, s.monitor) {
+		job.Discard(process.SystemLimit)
+		return nil, process.SystemLimit
+	}
+	return job, ""
+}
+
+// reply returns the SPAWN_REPLY for the request with the given reference.
+func (s *spawn) reply(ref gen.Ref) dist.Signal {
+	reply := dist.Signal{Kind: dist.KindSpawnReply, To: s.from, Ref: ref}
+	if s.job == nil {
+		reply.From = s.kernel.cfg.Self
+		reply.Result = s.refused
+		return reply
+	}
+	reply.From = s.job.PID
+	reply.Result = s.job.PID
+	if s.link {
+		reply.SpawnFlags |= dist.SpawnLinked
+	}
+	if s.monitor {
+		reply.SpawnFlags |= dist.SpawnMonitored
+	}
+	return reply
 }
 
 // parseSpawn parses a SPAWN_REQUEST.
@@ -198,17 +215,12 @@ func (s *spawn) parseOptions(options any) bool {
 		switch o {
 		case gen.Atom("link"):
 			s.link = true
-			continue
 		case gen.Atom("monitor"):
 			s.monitor = true
-			continue
-		}
-		t, _ := o.(etf.Tuple)
-		if len(t) != 2 {
-			return false
-		}
-		if name, ok := t[0].(gen.Atom); !ok || !slices.Contains(ignoredOptions, name) {
-			return false
+		default:
+			if _, name := tagged(o, 2); !slices.Contains(ignoredOptions, name) {
+				return false
+			}
 		}
 	}
 	return true

@@ -19,16 +19,16 @@ func (k *Kernel) Sys(in *process.Inbound, target process.Target) {
 	}
 	command := in.Request
 	p := sysProcess{pid: in.To, name: k.table.NameOf(in.To), parent: k.cfg.Self}
-	tuple, _ := command.(etf.Tuple)
+	tuple, tag := tagged(command, 2)
 	switch {
-	case len(tuple) == 2 && tuple[0] == gen.Atom("terminate"): // from GenServer.stop, for instance
+	case tag == "terminate": // from GenServer.stop, for instance
 		if !k.table.MayStop(in.To) {
 			in.Fail(gen.Atom("not_allowed")) // make the caller exit, because proc_lib:stop/3 doesn't handle error replies
 			return
 		}
 		in.Post(gen.Atom("ok")) // reply first, because proc_lib:stop/3 fails if the process exits before it replies
 		k.table.Stop(in.To, process.ReasonError(tuple[1]))
-	case len(tuple) == 2 && tuple[0] == gen.Atom("timed_out"):
+	case tag == "timed_out":
 		caller, _ := tuple[1].(gen.PID)
 		if h, ok := target.(TimeoutHandler); ok {
 			h.CallTimedOut(caller)

@@ -22,10 +22,7 @@ const bannerTimeout = time.Second
 // respond in time, the error text shows the exception's fields instead.
 func (t *Table) AddBanner(ctx context.Context, c *peers.Conn, err error) {
 	e, ok := errors.AsType[*Exception](err)
-	if !ok || e.Class != ClassError || e.Reason == gen.Atom("undef") {
-		return
-	}
-	if x, isElixir := elixirExceptionOf(e.Reason); isElixir && x.Message != "" || !isElixir && !hasElixirSource(e.Stack) {
+	if !ok || !e.needsBanner() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, bannerTimeout)
@@ -33,8 +30,20 @@ func (t *Table) AddBanner(ctx context.Context, c *peers.Conn, err error) {
 	var banner string
 	call := FunctionCall{Module: "Elixir.Exception", Function: "format_banner", Args: []any{e.Class, e.Reason, e.Stack}}
 	if t.CallFunction(ctx, c, call, &banner) == nil {
-		e.banner = truncateText(strings.Join(strings.Fields(strings.TrimPrefix(banner, "** ")), " "))
+		words := strings.Fields(strings.TrimPrefix(banner, "** "))
+		e.banner = truncateText(strings.Join(words, " "))
 	}
+}
+
+// needsBanner reports whether e is an Elixir error whose message only its own node can compute.
+func (e *Exception) needsBanner() bool {
+	if e.Class != ClassError || e.Reason == gen.Atom("undef") {
+		return false
+	}
+	if x, isElixir := elixirExceptionOf(e.Reason); isElixir {
+		return x.Message == ""
+	}
+	return hasElixirSource(e.Stack)
 }
 
 // hasElixirSource reports whether a stack trace includes a function from an Elixir source file.
@@ -45,8 +54,10 @@ func hasElixirSource(stack etf.List) bool {
 			Module, Function, Args etf.Raw
 			Location               struct{ File string }
 		}
-		return etf.Convert(term, &frame) == nil &&
-			(strings.HasSuffix(frame.Location.File, ".ex") || strings.HasSuffix(frame.Location.File, ".exs"))
+		if err := etf.Convert(term, &frame); err != nil {
+			return false
+		}
+		return strings.HasSuffix(frame.Location.File, ".ex") || strings.HasSuffix(frame.Location.File, ".exs")
 	})
 }
 
@@ -60,7 +71,10 @@ type elixirException struct {
 
 func elixirExceptionOf(reason any) (e elixirException, ok bool) {
 	fields, ok := reason.(etf.Map)
-	if !ok || etf.Convert(fields, &e) != nil || !e.Exception {
+	if !ok {
+		return e, false
+	}
+	if err := etf.Convert(fields, &e); err != nil || !e.Exception {
 		return e, false
 	}
 	// Describe an invalid changeset ourselves, because Ecto's message includes its parameters, which may contain secrets.

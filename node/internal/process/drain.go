@@ -59,15 +59,21 @@ func (d *Drainer) Drain(ctx context.Context, idle func() bool) error {
 // Draining reports whether Drain was called.
 func (d *Drainer) Draining() bool { return d.draining.Load() }
 
+// busy reports whether an accepted call is in progress or about to arrive.
 func (d *Drainer) busy() bool {
-	return d.calls.Load() > 0 || d.sinceMonitor() < monitorDelay ||
-		d.MayReceive() && slices.ContainsFunc(d.table.Relations.allInbound(), d.expectsRequest)
+	if d.calls.Load() > 0 || d.sinceMonitor() < monitorDelay {
+		return true
+	}
+	return d.MayReceive() && slices.ContainsFunc(d.table.Relations.allInbound(), d.expectsRequest)
 }
 
 // expectsRequest reports whether Drain waits for a request to follow mon. It does so briefly after the monitor, and then
 // for as long as the caller's connection is in the middle of a message.
 func (d *Drainer) expectsRequest(mon *inboundMonitor) bool {
-	return d.mayStillCall(mon) && (time.Since(mon.created) < monitorDelay || mon.conn.Receiving()) && d.isHidden(mon.conn, mon.target)
+	if !d.mayStillCall(mon) || !d.isHidden(mon.conn, mon.target) {
+		return false
+	}
+	return time.Since(mon.created) < monitorDelay || mon.conn.Receiving()
 }
 
 // Unfinished counts the calls that Drain is waiting for, by the name of the called process or function.
@@ -79,7 +85,7 @@ func (d *Drainer) Unfinished() map[string]int {
 		}
 	}
 	for _, j := range d.table.Jobs.All() {
-		if j.calls > 0 {
+		if j.awaited {
 			calls[cmp.Or(j.Function(), Other)]++
 		}
 	}
@@ -117,7 +123,10 @@ func (d *Drainer) beginMonitor(c *peers.Conn, pid gen.PID, now time.Time) bool {
 
 // mayStillCall reports whether the node is draining and the request that follows a monitor may still be in flight.
 func (d *Drainer) mayStillCall(mon *inboundMonitor) bool {
-	return d.Draining() && !mon.called.Load() && !mon.conn.IsSelf() && time.Since(mon.created) < callDelay
+	if !d.Draining() || mon.conn.IsSelf() {
+		return false
+	}
+	return !mon.called.Load() && time.Since(mon.created) < callDelay
 }
 
 // beginCall makes Drain wait for a call from another node, unless the call is to a kernel process, or to another process

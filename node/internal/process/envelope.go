@@ -50,44 +50,65 @@ func parseEnvelope(m *Message, refs *refMaker) envelope {
 	case len(message) == 3 && message[0] == gen.Atom("system") && isFrom(message[1]):
 		return envelope{kind: system, from: message[1], body: message[2]}
 	case len(message) == 2 && message[0] == gen.Atom("$gen_cast"):
-		m.Cast, m.Body = true, message[1]
+		m.Cast = true
+		m.Body = message[1]
 	}
 	return envelope{}
 }
 
 // parseRawEnvelope is like parseEnvelope, but for an encoded message. It leaves the payload of a call or cast encoded.
-func parseRawEnvelope(m *Message, raw etf.Raw) (e envelope) {
+func parseRawEnvelope(m *Message, raw etf.Raw) envelope {
+	var e envelope
 	var err error
 	switch head, n := raw.Head(); {
-	case n == 3 && (head == "$gen_call" || head == "system"):
-		var parts [3]etf.Raw
-		e.kind = call
-		err = errors.Join(raw.Unmarshal(&parts), parts[1].Unmarshal(&e.from))
-		if err == nil && !isFrom(e.from) {
-			return envelope{}
-		}
-		e.body = parts[2]
-		if head == "system" {
-			e.kind = system
-			err = errors.Join(err, parts[2].Unmarshal(&e.body))
-		}
+	case n == 3 && head == "$gen_call":
+		e, err = parseRawRequest(raw, call)
+	case n == 3 && head == "system":
+		e, err = parseRawRequest(raw, system)
 	case n == 3 && head == "":
-		var parts [3]etf.Raw
-		var pid gen.PID
-		isEvent := raw.Unmarshal(&parts) == nil && parts[0].Unmarshal(&pid) == nil && parts[1].Unmarshal(&e.from) == nil
-		if isEvent && isFrom(e.from) {
-			e.kind = event
-		}
+		e = parseRawEvent(raw)
 	case n == 2 && head == "$gen_cast":
 		var parts [2]etf.Raw
 		err = raw.Unmarshal(&parts)
-		m.Cast, m.Body = true, parts[1]
+		m.Cast = true
+		m.Body = parts[1]
 	}
 	if err != nil {
 		AbortIfMalformed(m.Conn, err)
 		return envelope{kind: invalid}
 	}
 	return e
+}
+
+// parseRawRequest parses a call or a system message. If the second element isn't {Pid, Tag}, it is a plain message.
+func parseRawRequest(raw etf.Raw, k kind) (envelope, error) {
+	e := envelope{kind: k}
+	var parts [3]etf.Raw
+	if err := errors.Join(raw.Unmarshal(&parts), parts[1].Unmarshal(&e.from)); err != nil {
+		return envelope{}, err
+	}
+	if !isFrom(e.from) {
+		return envelope{}, nil
+	}
+	e.body = parts[2]
+	if k == call {
+		return e, nil
+	}
+	err := parts[2].Unmarshal(&e.body)
+	return e, err
+}
+
+// parseRawEvent parses a call to an event manager. Any other tuple is a plain message.
+func parseRawEvent(raw etf.Raw) envelope {
+	var parts [3]etf.Raw
+	if raw.Unmarshal(&parts) != nil || parts[0].Unmarshal(new(gen.PID)) != nil {
+		return envelope{}
+	}
+	var from any
+	if err := parts[1].Unmarshal(&from); err != nil || !isFrom(from) {
+		return envelope{}
+	}
+	return envelope{kind: event, from: from}
 }
 
 // isFrom reports whether term has the form {Pid, Tag}. This distinguishes a call from an ordinary message such as {system,

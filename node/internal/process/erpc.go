@@ -75,15 +75,17 @@ func (c *FunctionCall) error(ref gen.Ref, reason any) error {
 	class, _ := t[1].(gen.Atom)
 	e := &Exception{Class: class, Reason: t[2]}
 	switch {
-	case class == ClassError && len(t) == 4:
+	case len(t) == 4 && class == ClassError:
 		e.Stack, _ = t[3].(etf.List)
 		e.nested = !c.isTopOf(e.Stack)
 		return e
-	case len(t) == 3 && (class == ClassError || class == ClassExit || class == ClassThrow):
+	case len(t) == 3 && isClass(class):
 		return e
 	}
 	return ReasonError(reason)
 }
+
+func isClass(a gen.Atom) bool { return a == ClassError || a == ClassExit || a == ClassThrow }
 
 // isTopOf reports whether the called function is the top frame of stack, which means that it raised the exception
 // itself or doesn't exist.

@@ -19,13 +19,13 @@ import (
 type Job struct {
 	PID gen.PID
 
-	table  *Table
-	conn   *peers.Conn     // the caller's connection; set by Run
-	ctx    context.Context // canceled when the Job exits
-	cancel context.CancelFunc
-	isRPC  bool  // see Jobs.New
-	calls  int64 // 1 if Drain waits for the Job, and otherwise 0
-	once   sync.Once
+	table   *Table
+	conn    *peers.Conn     // the caller's connection; set by Run
+	ctx     context.Context // canceled when the Job exits
+	cancel  context.CancelFunc
+	isRPC   bool // see Jobs.New
+	awaited bool // Drain waits for the Job
+	once    sync.Once
 
 	function atomic.Pointer[string]    // see SetFunction
 	receive  atomic.Pointer[func(any)] // see OnMessage
@@ -47,29 +47,41 @@ type Jobs struct {
 // flags are the flags of its connection.
 func (js *Jobs) New(caller gen.Atom, flags dist.Flags, isRPC bool) (*Job, gen.Atom) {
 	t := js.table
-	isLocal := caller == t.self.Node // local calls are exempt from draining and from MaxJobs
-	var calls int64
-	if isRPC && !isLocal {
-		calls = 1
+	isLocal := caller == t.self.Node
+	awaited := isRPC && !isLocal
+	if awaited {
+		t.Drainer.calls.Add(1) // count first, so that either Drain waits for the job or admit refuses it
 	}
-	t.Drainer.calls.Add(calls) // count first, so that either Drain waits for the job or the check below refuses it
 	js.mu.Lock()
 	defer js.mu.Unlock()
-	switch {
-	case t.Drainer.Draining() && !isLocal:
-		t.Drainer.calls.Add(-calls)
-		return nil, "noconnection" // as if the node were down
-	case js.closed || js.running >= t.cfg.MaxJobs && !isLocal:
-		t.Functions.Of(Other).Count(caller, CallOverloaded, 0)
-		t.Drainer.calls.Add(-calls)
-		return nil, SystemLimit
+	if refusal := js.admit(caller); refusal != "" {
+		if awaited {
+			t.Drainer.calls.Add(-1)
+		}
+		return nil, refusal
 	}
-	j := &Job{PID: js.newPID(flags), table: t, isRPC: isRPC, calls: calls}
+	j := &Job{PID: js.newPID(flags), table: t, isRPC: isRPC, awaited: awaited}
 	j.ctx, j.cancel = context.WithCancel(context.WithValue(context.Background(), jobKey{}, j))
 	t.Add(j.PID, j, false)
 	js.running++
 	js.wg.Add(1)
 	return j, ""
+}
+
+// admit returns the reason for refusing a Job, or "". Local calls are exempt from draining and from MaxJobs. The caller
+// must hold js.mu.
+func (js *Jobs) admit(caller gen.Atom) (refusal gen.Atom) {
+	t := js.table
+	isRemote := caller != t.self.Node
+	if isRemote && t.Drainer.Draining() {
+		return "noconnection" // as if the node were down
+	}
+	exceedsLimit := isRemote && js.running >= t.cfg.MaxJobs
+	if js.closed || exceedsLimit {
+		t.Functions.Of(Other).Count(caller, CallOverloaded, 0)
+		return SystemLimit
+	}
+	return ""
 }
 
 // newPID returns an unused pid. Ergo numbers its processes upwards from 1000, so jobs use IDs with a high bit set. With
@@ -145,7 +157,9 @@ func (j *Job) end(reason error, send func(*peers.Conn, *dist.Signal) error) {
 		j.table.Jobs.mu.Lock()
 		j.table.Jobs.running--
 		j.table.Jobs.mu.Unlock()
-		defer j.table.Drainer.calls.Add(-j.calls)
+		if j.awaited {
+			defer j.table.Drainer.calls.Add(-1)
+		}
 		j.table.Relations.ended(j.PID, reason, send)
 	})
 }

@@ -22,7 +22,7 @@ const unregisteredName gen.Atom = "$gonode_no_process"
 // still receive late replies.
 func (in *Inbound) OnLateReply(by gen.PID, f func()) {
 	mon := in.monitor
-	if mon == nil || in.alias == (gen.Ref{}) || in.IsLocal() {
+	if mon == nil || in.back.alias == (gen.Ref{}) || in.IsLocal() {
 		return
 	}
 	mon.onLateReply.Store(&f)

@@ -36,14 +36,17 @@ func (rs *Relations) Link(ctx context.Context, c *peers.Conn, local, other gen.P
 		return nil
 	}
 	err = c.Send(ctx, &dist.Signal{Kind: dist.KindLink, From: local, To: other})
-	if err != nil && rs.removeLink(local, other, 0) && errors.Is(err, gen.ErrNoConnection) {
-		// We removed the link before link.Lost could, so we have to send the exit signal.
-		rs.table.Exit(Exit{From: other, To: local, Reason: NoConnection, Linked: true})
-	}
-	if errors.Is(err, gen.ErrNoConnection) {
+	if err == nil {
 		return nil
 	}
-	return err
+	removed := rs.removeLink(local, other, 0)
+	if !errors.Is(err, gen.ErrNoConnection) {
+		return err
+	}
+	if removed { // before link.Lost could do that, so we have to send the exit signal
+		rs.table.Exit(Exit{From: other, To: local, Reason: NoConnection, Linked: true})
+	}
+	return nil
 }
 
 // Unlink removes a link. Once it returns, the link causes no further exit signal.

@@ -45,11 +45,14 @@ func (rs *Relations) Monitor(c *peers.Conn, by gen.PID, to dist.Signal, down fun
 		return nil, err
 	}
 	err := c.Post(&m.signal)
-	if err != nil && c.Ours.Take(m.Ref) != nil { // if Take returns nil, Lost has already called down
-		rs.removeMonitor(m.Ref)
-		return nil, err
+	if err == nil {
+		return m, nil
 	}
-	return m, nil
+	if c.Ours.Take(m.Ref) == nil { // Lost has already called down
+		return m, nil
+	}
+	rs.removeMonitor(m.Ref)
+	return nil, err
 }
 
 // Cancel removes the monitor, unless it has already fired.
@@ -101,7 +104,11 @@ func (rs *Relations) handleMonitor(c *peers.Conn, sig *dist.Signal) {
 	if sig.Target == dist.ToName {
 		mon.name = sig.ToName
 	}
-	if !found || !rs.table.Exists(target) || !rs.table.Drainer.beginMonitor(c, target, mon.created) {
+	if !found || !rs.table.Exists(target) {
+		rs.refuseMonitor(mon)
+		return
+	}
+	if !rs.table.Drainer.beginMonitor(c, target, mon.created) {
 		rs.refuseMonitor(mon)
 		return
 	}
@@ -165,6 +172,17 @@ func (mon *inboundMonitor) cancelCall() {
 	if in := mon.call.Load(); in != nil {
 		in.Lost(nil)
 	}
+}
+
+// fire removes a monitor from its connection and its process, and sends its DOWN message. It returns false if the monitor
+// had already been removed.
+func (rs *Relations) fire(mon *inboundMonitor, reason any) bool {
+	if mon.conn.Theirs.Take(mon.ref) == nil {
+		return false
+	}
+	rs.removeInbound(mon)
+	rs.sendDown(mon, reason)
+	return true
 }
 
 // sendDown sends the DOWN message without blocking.

@@ -148,7 +148,8 @@ func (o *Outbound) start(ctx context.Context, signals ...*dist.Signal) error {
 	}
 	for i, sig := range signals {
 		if err := o.conn.Send(ctx, sig); err != nil {
-			if o.conn.Ours.Take(o.ref) != nil && i > 0 { // the first signal created a monitor, so remove it
+			wasRegistered := o.conn.Ours.Take(o.ref) != nil
+			if wasRegistered && i > 0 { // the first signal created a monitor, so remove it
 				o.demonitor()
 			}
 			return err
@@ -175,7 +176,10 @@ func (o *Outbound) cancel(err error) {
 	started := o.monitor.Kind != dist.KindInvalid
 	o.monitor.canceled = !started
 	o.monitor.Unlock()
-	if started && o.conn.Ours.Take(o.ref) != nil {
+	if !started {
+		return
+	}
+	if o.conn.Ours.Take(o.ref) != nil {
 		o.demonitor()
 		o.finish(Result{err: err})
 	}

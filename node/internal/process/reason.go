@@ -177,9 +177,14 @@ func (e *Exception) Is(target error) bool {
 	if e.Class != ClassError {
 		return false
 	}
-	reason, _ := e.Reason.(etf.Tuple)
-	return target == ErrUndef && e.Reason == gen.Atom("undef") && !e.nested ||
-		target == ErrPanic && len(reason) == 2 && reason[0] == gen.Atom("panic")
+	switch target {
+	case ErrUndef:
+		return e.Reason == gen.Atom("undef") && !e.nested
+	case ErrPanic:
+		reason, _ := e.Reason.(etf.Tuple)
+		return len(reason) == 2 && reason[0] == gen.Atom("panic")
+	}
+	return false
 }
 
 // ErrUndef means that a function doesn't exist on the node where it was called.

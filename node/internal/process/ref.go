@@ -42,6 +42,9 @@ func (m *refMaker) makeCallRef() gen.Ref {
 
 // isCallRef reports whether ref was made by makeCallRef.
 func (m *refMaker) isCallRef(ref gen.Ref) bool {
-	const ours = 1<<63 | callBit
-	return ref.Node == m.self.Node && ref.Creation == m.self.Creation && ref.ID[2]>>32 == 3 && ref.ID[0]&ours == ours
+	if ref.Node != m.self.Node || ref.Creation != m.self.Creation {
+		return false
+	}
+	words := ref.ID[2] >> 32
+	return words == 3 && IsTableRef(ref) && ref.ID[0]&callBit != 0
 }

@@ -120,7 +120,10 @@ func (rs *Relations) ended(pid gen.PID, reason error, send func(*peers.Conn, *di
 	rs.mu.Unlock()
 
 	for other, l := range r.links {
-		if l.dependents.Take(l.ref) != nil && l.unlink == 0 {
+		if l.dependents.Take(l.ref) == nil {
+			continue
+		}
+		if l.unlink == 0 {
 			rs.notify(l.conn, &dist.Signal{Kind: dist.KindExit, From: pid, To: other, Message: reason}, send)
 		}
 	}
@@ -146,7 +149,8 @@ func (rs *Relations) notify(c *peers.Conn, sig *dist.Signal, send func(*peers.Co
 	reason := sig.Message
 	Contain(func() error { // catch panics, because encoding may call user code
 		ownCall := c.IsSelf() && rs.table.refs.isCallRef(sig.Ref)
-		if err, ok := reason.(error); ok && (ownCall || !c.IsSelf()) {
+		takesGoValues := c.IsSelf() && !ownCall
+		if err, ok := reason.(error); ok && !takesGoValues {
 			reason = ReasonTerm(err)
 			sig.Message = reason
 		}

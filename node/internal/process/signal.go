@@ -42,11 +42,7 @@ func (t *Table) Signal(c *peers.Conn, sig *dist.Signal) error {
 			t.Exit(Exit{From: sig.From, To: sig.To, Reason: ReasonError(sig.Message), Linked: true})
 		}
 	case dist.KindExit2:
-		if pid, ok := t.receiver(sig); ok && sig.Message == gen.Atom("kill") {
-			t.Stop(pid, gen.TerminateReasonKill) // even if it traps exits
-		} else if ok {
-			t.Exit(Exit{From: sig.From, To: pid, Reason: ReasonError(sig.Message)})
-		}
+		t.handleExit2(sig)
 	case dist.KindSpawnRequest:
 		t.system.Spawn(c, sig)
 	case dist.KindSpawnReply:
@@ -56,6 +52,19 @@ func (t *Table) Signal(c *peers.Conn, sig *dist.Signal) error {
 	return nil
 }
 
+// handleExit2 handles a signal from exit/2.
+func (t *Table) handleExit2(sig *dist.Signal) {
+	pid, exists := t.receiver(sig)
+	if !exists {
+		return
+	}
+	if sig.Message == gen.Atom("kill") {
+		t.Stop(pid, gen.TerminateReasonKill) // even if it traps exits
+		return
+	}
+	t.Exit(Exit{From: sig.From, To: pid, Reason: ReasonError(sig.Message)})
+}
+
 // deliver routes a message: a call goes to Table.call, a reply to the Outbound that is waiting for it, and anything else to
 // the receiver's Target. As in Erlang, a message to a process that doesn't exist is silently dropped.
 func (t *Table) deliver(c *peers.Conn, sig *dist.Signal) error {
@@ -63,16 +72,7 @@ func (t *Table) deliver(c *peers.Conn, sig *dist.Signal) error {
 	switch sig.Target {
 	case dist.ToAlias:
 		if t.refs.isCallRef(sig.ToAlias) {
-			reply := sig.Message
-			if c.IsSelf() { // encode the reply as if it came from another node
-				var raw etf.Raw
-				if err := etf.Convert(reply, &raw); err != nil {
-					return err
-				}
-				reply = raw
-			}
-			t.handleReply(c, sig.ToAlias, reply, sig.Token)
-			return nil
+			return t.deliverReply(c, sig)
 		}
 		m.Alias = sig.ToAlias
 	case dist.ToName:
@@ -94,17 +94,38 @@ func (t *Table) deliver(c *peers.Conn, sig *dist.Signal) error {
 		t.Counters.Undelivered.Add(1)
 	case e.kind == call, e.kind == system:
 		t.call(c, &m, e)
-	case e.kind == event && t.refuseEventCall(c, e.from):
-	case e.kind != invalid:
-		err := t.decode(m.To, &m.Body, c)
-		if err != nil {
-			t.cfg.Logger.Warn("message dropped", "process", t.label(m.To), "from", etf.Format(m.From), "error", err)
-		} else {
-			err = t.target(m.To, m.Name).Deliver(m)
+	case e.kind == event:
+		if refused := t.refuseEventCall(c, e.from); !refused {
+			t.deliverMessage(m)
 		}
-		t.CountDropped(err)
+	case e.kind == plain:
+		t.deliverMessage(m)
 	}
 	return nil
+}
+
+// deliverReply delivers a reply that was sent to the alias of one of our calls.
+func (t *Table) deliverReply(c *peers.Conn, sig *dist.Signal) error {
+	reply := sig.Message
+	if c.IsSelf() { // encode the reply as if it came from another node
+		var raw etf.Raw
+		if err := etf.Convert(reply, &raw); err != nil {
+			return err
+		}
+		reply = raw
+	}
+	t.handleReply(c, sig.ToAlias, reply, sig.Token)
+	return nil
+}
+
+// deliverMessage passes a cast or a plain message to the receiver's Target.
+func (t *Table) deliverMessage(m Message) {
+	if err := t.decode(m.To, &m.Body, m.Conn); err != nil {
+		t.cfg.Logger.Warn("message dropped", "process", t.label(m.To), "from", etf.Format(m.From), "error", err)
+		t.CountDropped(err)
+		return
+	}
+	t.CountDropped(t.target(m.To, m.Name).Deliver(m))
 }
 
 // refuseEventCall fails a gen_event call with notsup, because a service is not an event manager. It returns false if
@@ -112,12 +133,11 @@ func (t *Table) deliver(c *peers.Conn, sig *dist.Signal) error {
 func (t *Table) refuseEventCall(c *peers.Conn, from any) bool {
 	caller, _ := parseCaller(from)
 	mon, ok := c.Theirs.Get(caller.monitor).(*inboundMonitor)
-	if !ok || c.Theirs.Take(caller.monitor) == nil {
+	if !ok {
 		return false
 	}
-	t.Relations.removeInbound(mon)
-	t.Relations.sendDown(mon, etf.Tuple{gen.Atom("notsup"), []byte("a service of a Go node is not an event manager (gen_event)")})
-	return true
+	reason := etf.Tuple{gen.Atom("notsup"), []byte("a service of a Go node is not an event manager (gen_event)")}
+	return t.Relations.fire(mon, reason)
 }
 
 // decode decodes a message that is still encoded because it exceeds a limit, or was addressed to a service that has just

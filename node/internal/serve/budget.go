@@ -115,7 +115,13 @@ func (l *lease) acquire() (ok bool, retry <-chan struct{}) {
 
 // widen grows the buffers to window bytes if memory is plentiful. It reports whether they are now large enough.
 func (l *lease) widen(window int) bool {
-	return window <= l.buffer || l.budget.memory.Load() < l.budget.maxMemory/6 && l.fit(window)
+	if window <= l.buffer {
+		return true
+	}
+	if l.budget.memory.Load() >= l.budget.maxMemory/6 {
+		return false
+	}
+	return l.fit(window)
 }
 
 // fit makes the buffers large enough for an item. It returns false if the other streams use too much memory to allow that.
@@ -170,7 +176,8 @@ func (l *lease) release() {
 	b := l.budget
 	l.resize(0)
 	b.memory.Add(-streamOverhead - int64(l.request))
-	l.held, l.closing = false, false
+	l.held = false
+	l.closing = false
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.held--

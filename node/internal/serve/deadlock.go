@@ -63,6 +63,22 @@ func (w waitGraph) waitsFor(s, other *service) bool {
 // waits for the function to return. After that, we assume that the function is waiting for the goroutine, and fail the call.
 const turnWait = time.Second
 
+// awaitEnd waits up to turnWait for the turn's function to return, and reports whether it did.
+func (t *turn) awaitEnd(ctx context.Context) bool {
+	// A function can't return while its own goroutine waits. Only the stack shows whether this is that goroutine, because
+	// the goroutines that the function starts use the same context.
+	if safe.Inside((*service).takeTurn) {
+		return false
+	}
+	select {
+	case <-t.over:
+		return true
+	case <-ctx.Done():
+	case <-time.After(turnWait):
+	}
+	return false
+}
+
 // BeginCall records that a function is calling a service on this node. Call done when the call has finished. BeginCall
 // fails if the called service's only worker is waiting for the calling function, which would be a deadlock.
 func (r *Registry) BeginCall(ctx context.Context, to *dist.Signal) (done func(), err error) {
@@ -81,13 +97,8 @@ func (r *Registry) BeginCall(ctx context.Context, to *dist.Signal) (done func(),
 	if r.addWait(caller, called) {
 		return func() { r.removeWait(caller, called) }, nil
 	}
-	if !safe.Inside((*service).takeTurn) {
-		select {
-		case <-caller.over:
-			return func() {}, nil
-		case <-ctx.Done():
-		case <-time.After(turnWait):
-		}
+	if caller.awaitEnd(ctx) {
+		return func() {}, nil
 	}
 	return nil, fmt.Errorf("%w (calling_self): the only worker of %[2]s is waiting for this call; "+
 		"call the Go function directly, or serve %[2]s with more workers", gen.ErrNotAllowed, string(name))
@@ -110,7 +121,8 @@ func (r *Registry) addWait(caller *turn, called *service) bool {
 func (r *Registry) removeWait(caller *turn, called *service) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.waits[caller][called]--; r.waits[caller][called] == 0 {
+	r.waits[caller][called]--
+	if r.waits[caller][called] == 0 {
 		delete(r.waits[caller], called)
 	}
 	if len(r.waits[caller]) == 0 {

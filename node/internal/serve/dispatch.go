@@ -43,23 +43,9 @@ func newMethodService(r *Registry, name string, methods map[string]Method, opts 
 	s := newService(r, name, opts)
 	s.methods = make(map[gen.Atom]*method, len(methods))
 	for key, value := range methods {
-		m, err := newMethod(key, value)
-		if err == nil && s.methods[gen.Atom(m.name)] != nil {
-			err = fmt.Errorf("there are two functions named %s; use pointers for parameters that callers can leave out", m.name)
-		}
-		if err == nil && s.workers == 1 {
-			err = m.checkSingleWorker()
-		}
-		if err == nil {
-			err = m.setInline(opts.Inline)
-		}
-		if err != nil {
+		if err := s.addMethod(key, value, opts.Inline); err != nil {
 			return nil, err
 		}
-		m.label = name + ":" + m.name
-		m.meter = r.cfg.Processes.Services.Of(m.label)
-		s.methods[gen.Atom(m.name)] = m
-		s.replies = append(s.replies, m.Results...)
 	}
 	s.handle = func(ctx context.Context, t *task) (any, error) {
 		return s.callMethod(ctx, t.call, t.call.Request, CallInfo{From: t.call.From}, t)
@@ -76,6 +62,30 @@ func newMethodService(r *Registry, name string, methods map[string]Method, opts 
 	return s, nil
 }
 
+// addMethod adds an entry of node.Methods to the service. If allInline is true, the service has the Inline option.
+func (s *service) addMethod(key string, value Method, allInline bool) error {
+	m, err := newMethod(key, value)
+	if err != nil {
+		return err
+	}
+	if s.methods[gen.Atom(m.name)] != nil {
+		return fmt.Errorf("there are two functions named %s; use pointers for parameters that callers can leave out", m.name)
+	}
+	if s.workers == 1 {
+		if err := m.checkSingleWorker(); err != nil {
+			return err
+		}
+	}
+	if err := m.setInline(allInline); err != nil {
+		return err
+	}
+	m.label = string(s.name) + ":" + m.name
+	m.meter = s.registry.cfg.Processes.Services.Of(m.label)
+	s.methods[gen.Atom(m.name)] = m
+	s.replies = append(s.replies, m.Results...)
+	return nil
+}
+
 // callMethod calls the function named in a request or a cast. For a cast, t is nil.
 func (s *service) callMethod(ctx context.Context, request body, term any, info CallInfo, t *task) (any, error) {
 	m, n, invalid := s.methodOf(request, term)
@@ -87,14 +97,17 @@ func (s *service) callMethod(ctx context.Context, request body, term any, info C
 		call.Args, invalid = s.arguments(m, request, n)
 	}
 	var f Invocation = &call
-	if invalid == nil && (m.isStream || m.upload != nil) {
+	if invalid == nil && m.usesStream() {
 		f, invalid = s.streamCall(call, m, t)
 	}
 	value, err := s.registry.cfg.Invoke(ctx, info, f, invalid)
-	if err == nil && value == nil && m != nil && len(m.Results) == 0 {
-		value = noValue{}
+	if err != nil || value != nil {
+		return value, err
 	}
-	return value, err
+	if m != nil && len(m.Results) == 0 {
+		return noValue{}, nil
+	}
+	return nil, nil
 }
 
 // streamCall returns the Invocation of a function that takes or returns a stream. t is nil for a cast.

@@ -101,10 +101,13 @@ func (f *downloadCall) add(ctx context.Context, item any) (more bool, err error)
 	}
 	f.core.giveBack(b, size)
 	f.endTurn()
-	for err == nil && f.core.full() && ctx.Err() == nil {
+	if err != nil {
+		return false, err
+	}
+	for f.core.full() && ctx.Err() == nil {
 		s.changed.Wait()
 	}
-	return err == nil && f.core.state == open && ctx.Err() == nil, err
+	return f.core.state == open && ctx.Err() == nil, nil
 }
 
 // widen charges the budget for chunks of the given size. It returns false if the budget has no room for them.
@@ -136,7 +139,10 @@ func chunks(ctx context.Context, r io.Reader, closeReader func() error, widen fu
 				yield(nil, err)
 				return
 			}
-			if n == len(buf) && n < maxWindow && widen(2*n) {
+			if n < len(buf) || n >= maxWindow {
+				continue
+			}
+			if widen(2 * n) {
 				buf = make([]byte, 2*n)
 			}
 		}

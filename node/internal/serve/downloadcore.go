@@ -42,10 +42,12 @@ func newDownloadCore(core streamCore, conn *peers.Conn) *downloadCore {
 
 // borrow takes the batch out of the core, so that an item can be encoded without holding the lock. It returns nil if
 // the stream no longer accepts items.
-func (d *downloadCore) borrow() (b *batch) {
-	if d.state == open {
-		b, d.batch = d.batch, nil
+func (d *downloadCore) borrow() *batch {
+	if d.state != open {
+		return nil
 	}
+	b := d.batch
+	d.batch = nil
 	return b
 }
 
@@ -67,7 +69,10 @@ func (d *downloadCore) giveBack(b *batch, size int) {
 
 // full reports whether the iterator has to wait for the reader.
 func (d *downloadCore) full() bool {
-	return d.state == open && (d.lease.unread >= d.window || d.batch.len() >= d.limit || d.lease.tooMuchUnread())
+	if d.state != open {
+		return false
+	}
+	return d.lease.unread >= d.window || d.batch.len() >= d.limit || d.lease.tooMuchUnread()
 }
 
 // iterated records that the iterator has returned, and returns the error to report to the middleware. err is the
@@ -104,8 +109,11 @@ func (d *downloadCore) parse(in *process.Inbound) (request, error) {
 		return r, Refuse("badarg", "a stream only answers next")
 	}
 	var parts [2]etf.Raw
-	_ = raw.Unmarshal(&parts) // on failure, parts[1] stays empty, which the next check rejects
-	if name, _ := parts[1].Atom(); name != "infinity" && (parts[1].Unmarshal(&r.limit) != nil || r.limit < 1) {
+	_ = raw.Unmarshal(&parts) // on failure, parts[1] stays empty, which is rejected below
+	if name, _ := parts[1].Atom(); name == "infinity" {
+		return r, nil
+	}
+	if err := parts[1].Unmarshal(&r.limit); err != nil || r.limit < 1 {
 		return r, Refuse("badarg", "the maximum in {next, Max} must be a positive integer or infinity")
 	}
 	return r, nil
@@ -113,7 +121,10 @@ func (d *downloadCore) parse(in *process.Inbound) (request, error) {
 
 func (d *downloadCore) onRequest(r request) {
 	d.limit = r.limit
-	if d.lease.unread >= d.window && d.window < maxWindow && d.lease.widen(2*d.window) {
+	if d.lease.unread < d.window || d.window >= maxWindow {
+		return
+	}
+	if d.lease.widen(2 * d.window) {
 		d.window *= 2
 	}
 }
@@ -194,12 +205,18 @@ func (b *batch) post(r request) {
 	b.split()
 	n := min(len(b.terms), r.limit)
 	if r.PostItems(b.terms[:n:n], nil) {
-		for _, term := range b.terms[:n] {
-			b.termBytes -= process.SizeOf(term)
-		}
-		if b.terms = b.terms[n:]; len(b.terms) == 0 {
-			b.terms = nil
-		}
+		b.removeTerms(n)
+	}
+}
+
+// removeTerms removes the first n of b.terms.
+func (b *batch) removeTerms(n int) {
+	for _, term := range b.terms[:n] {
+		b.termBytes -= process.SizeOf(term)
+	}
+	b.terms = b.terms[n:]
+	if len(b.terms) == 0 {
+		b.terms = nil
 	}
 }
 

@@ -20,11 +20,13 @@ func newBackoff(inline bool) *dist.Backoff {
 
 // setInline decides whether the function runs inline. If all is true, the whole service has the Inline option.
 func (m *method) setInline(all bool) error {
-	streams := m.isStream || m.upload != nil
-	if m.Inline && streams {
+	if !m.usesStream() {
+		m.backoff = newBackoff(m.Inline || all)
+		return nil
+	}
+	if m.Inline {
 		return errors.New(m.name + ": a function that takes or returns a stream can't be Inline, because it waits for its caller")
 	}
-	m.backoff = newBackoff((m.Inline || all) && !streams)
 	return nil
 }
 

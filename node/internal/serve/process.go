@@ -67,11 +67,24 @@ func (s *serviceProcess) accept(t *task) bool {
 	if !s.schedule.add(t) {
 		return false
 	}
-	if first := s.schedule.next(); first != nil && (first != t || !s.startInline(t)) {
-		go s.work(first) // exits when no task is runnable
-	}
+	s.startFirst(t)
 	s.startWorkers()
 	return true
+}
+
+// startFirst starts the first runnable task, if there is one. If that is the task that has just arrived, it may run inline.
+// The caller holds mu.
+func (s *serviceProcess) startFirst(arrived *task) {
+	t := s.schedule.next()
+	if t == nil {
+		return
+	}
+	if t == arrived {
+		if started := s.startInline(t); started {
+			return
+		}
+	}
+	go s.work(t) // exits when no task is runnable
 }
 
 // startWorkers starts all runnable tasks and rejects those that the schedule has refused. The caller holds mu.
@@ -152,7 +165,7 @@ func (s *serviceProcess) runCall(t *task) {
 		t.call.Drop(nil)
 		return
 	}
-	if m := t.method; m != nil && (m.isStream || m.upload != nil) {
+	if t.method != nil && t.method.usesStream() {
 		t.stream = s.newStream(t)
 		defer t.stream.release()
 	}
@@ -160,24 +173,31 @@ func (s *serviceProcess) runCall(t *task) {
 	process.Contain(func() (err error) {
 		value, err = s.handle(callerContext(t.ctx, t.call.From, t.call.Trace), t)
 		return err
-	}, func(err error) {
-		crash, crashed := err.(*process.Crash)
-		if crashed {
-			s.registry.cfg.Processes.LogCrash("service "+s.label(t.call.Request), crash)
+	}, func(err error) { s.finishCall(t, value, err) })
+}
+
+// finishCall sends the caller the outcome of the function.
+func (s *serviceProcess) finishCall(t *task, value any, err error) {
+	crash, crashed := err.(*process.Crash)
+	if crashed {
+		s.registry.cfg.Processes.LogCrash("service "+s.label(t.call.Request), crash)
+	}
+	if t.stream != nil {
+		if wasOpened := t.stream.finish(value, err); wasOpened {
+			return
 		}
-		switch {
-		case t.stream != nil && t.stream.finish(value, err):
-		case crashed:
-			t.call.Fail(crash.ExitReason())
-		case t.ctx.Err() != nil:
-			t.call.Drop(nil)
-		case err != nil:
-			s.logForwardedError(t, err)
-			s.reply(t, process.ErrorReply(err))
-		default:
-			s.reply(t, success(value))
-		}
-	})
+	}
+	switch {
+	case crashed:
+		t.call.Fail(crash.ExitReason())
+	case t.ctx.Err() != nil:
+		t.call.Drop(nil)
+	case err != nil:
+		s.logForwardedError(t, err)
+		s.reply(t, process.ErrorReply(err))
+	default:
+		s.reply(t, success(value))
+	}
 }
 
 // callerContext adds the caller's pid and its trace token, if any, to ctx.
@@ -190,12 +210,18 @@ func callerContext(ctx context.Context, from gen.PID, trace *process.Trace) cont
 func (s *serviceProcess) logForwardedError(t *task, err error) {
 	exit, ended := errors.AsType[*process.ExitReason](err)
 	answer, answered := errors.AsType[*etf.Error](err)
-	if !ended && !answered || err == error(exit) || err == error(answer) {
+	if !ended && !answered {
+		return
+	}
+	if err == error(exit) || err == error(answer) { // the function has chosen this reply itself
 		return
 	}
 	level := slog.LevelDebug
-	if now := time.Now().Unix(); ended && s.warnedAt.Swap(now) != now {
-		level = slog.LevelWarn
+	if ended {
+		now := time.Now().Unix()
+		if previous := s.warnedAt.Swap(now); previous != now {
+			level = slog.LevelWarn
+		}
 	}
 	name := s.label(t.call.Request)
 	s.registry.cfg.Logger.Log(t.ctx, level, "call failed because of another process", "service", name, "error", err)
@@ -254,8 +280,7 @@ func (s *serviceProcess) streamClosed(t *task) {
 	s.schedule.streamClosed(t)
 }
 
-// addStream records that a stream has been opened, and frees its worker, unless the program has set a limit that applies
-// to the stream: Method.Workers limits downloads and uploads, and Options.Workers limits uploads.
+// addStream records that a stream has been opened, and frees its worker if possible.
 func (s *serviceProcess) addStream(st *stream) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -265,10 +290,20 @@ func (s *serviceProcess) addStream(st *stream) {
 	if t.ctx.Err() == nil {
 		s.latest[t.from()] = st
 	}
-	if t.pool == nil && (t.method.isStream || !s.limitsUploads) {
+	if !s.keepsWorker(t) {
 		s.schedule.end(t)
 		s.startWorkers()
 	}
+}
+
+// keepsWorker reports whether an open stream counts toward a limit that the program has set: Method.Workers limits
+// downloads and uploads, and Options.Workers limits uploads.
+func (s *serviceProcess) keepsWorker(t *task) bool {
+	if t.pool != nil {
+		return true
+	}
+	isUpload := !t.method.isStream
+	return isUpload && s.limitsUploads
 }
 
 func (s *serviceProcess) removeStream(st *stream) {
@@ -314,8 +349,11 @@ func (s serviceTarget) Call(in *process.Inbound) {
 	in.OnLost(func() { s.abandon(t) })
 	large, truncated := in.Request.(dist.TooLarge)
 	// If this node had no memory for the request, reply overloaded, so that the caller can try another node.
-	lacksMemory := truncated && large.Limit == 0
-	if lacksMemory || !s.accept(t) {
+	if truncated && large.Limit == 0 {
+		s.reject(t)
+		return
+	}
+	if !s.accept(t) {
 		s.reject(t)
 	}
 }
@@ -333,20 +371,35 @@ func (s serviceTarget) CallTimedOut(caller gen.PID) {
 
 // Deliver queues a cast or a plain message.
 func (s serviceTarget) Deliver(m process.Message) error {
-	if s.message == nil || s.castsOnly && !m.Cast {
-		if !s.warned.Swap(true) {
-			what := "messages and casts"
-			if s.castsOnly {
-				what = "messages"
-			}
-			s.registry.cfg.Logger.Warn(what+" to the service are dropped: it has no OnMessage", "service", string(s.name), "from", process.AddressText(m.From))
-		}
+	if !s.handles(&m) {
+		s.warnOfDropped(&m)
 		return gen.ErrProcessUnknown
 	}
 	if !s.accept(&task{message: &m, size: process.SizeOf(m.Body)}) {
 		return gen.ErrProcessMailboxFull
 	}
 	return nil
+}
+
+// handles reports whether the service has a function for a cast or a plain message.
+func (s *service) handles(m *process.Message) bool {
+	if s.castsOnly {
+		return m.Cast
+	}
+	return s.message != nil
+}
+
+// warnOfDropped logs the first message for which the service has no function.
+func (s *service) warnOfDropped(m *process.Message) {
+	if s.warned.Swap(true) {
+		return
+	}
+	what := "messages and casts"
+	if s.castsOnly {
+		what = "messages"
+	}
+	s.registry.cfg.Logger.Warn(what+" to the service are dropped: it has no OnMessage",
+		"service", string(s.name), "from", process.AddressText(m.From))
 }
 
 // Exit stops the service when a process calls exit/2 on it. Like a supervised process that traps exits, the service

@@ -194,7 +194,9 @@ func (s *schedule) hasRoom(t *task) bool {
 		return s.inbox.messages < maxServiceInbox
 	}
 	p := s.poolOf(t)
-	return p.running-p.closing+p.inInbox+p.ready.calls < p.workers+p.queue
+	running := p.running - p.closing
+	queued := p.inInbox + p.ready.calls
+	return running+queued < p.workers+p.queue
 }
 
 // next returns a task that can start now, or nil. Call it repeatedly until it returns nil, and then reject the tasks in
@@ -212,11 +214,15 @@ func (s *schedule) next() *task {
 		s.inboxBusy = true
 		return s.begin(t)
 	}
-	t := s.nextOf(&s.pool)
-	for i := 0; t == nil && i < len(s.functions); i++ {
-		t = s.nextOf(s.functions[i])
+	if t := s.nextOf(&s.pool); t != nil {
+		return t
 	}
-	return t
+	for _, p := range s.functions {
+		if t := s.nextOf(p); t != nil {
+			return t
+		}
+	}
+	return nil
 }
 
 // nextOf returns the next call from p if p has a free worker, and nil otherwise.
@@ -289,7 +295,8 @@ func (s *schedule) done(t *task) {
 	if t.call != nil {
 		return
 	}
-	if s.pending[t.from()]--; s.pending[t.from()] == 0 {
+	s.pending[t.from()]--
+	if s.pending[t.from()] == 0 {
 		delete(s.pending, t.from())
 	}
 }
@@ -298,9 +305,11 @@ func (s *schedule) done(t *task) {
 // limit is the part of maxMemory that no lane is using yet, so a single lane can fill only about half of maxMemory.
 func (s *schedule) setAside(l *lane, t *task) bool {
 	switch {
-	case t.call != nil && l.calls >= s.workers+s.queue,
-		t.call == nil && l.messages >= maxServiceInbox,
-		l.size > 0 && l.size+t.size > s.maxMemory-s.laneBytes:
+	case t.call != nil && l.calls >= s.workers+s.queue:
+		return false
+	case t.call == nil && l.messages >= maxServiceInbox:
+		return false
+	case l.size > 0 && l.size+t.size > s.maxMemory-s.laneBytes:
 		return false
 	}
 	l.add(t)
@@ -334,7 +343,8 @@ func (s *schedule) replySent(t *task) {
 		l.replyBytes -= t.reply
 		s.replyBytes -= t.reply
 	}
-	if l.replies--; l.replies > 0 {
+	l.replies--
+	if l.replies > 0 {
 		return
 	}
 	delete(s.lanes, t.conn())

@@ -133,22 +133,27 @@ func (s *service) start() error {
 	if s.workers == 1 {
 		s.serialize()
 	}
-	err := peers.ErrStopping
-	if !cfg.Processes.Drainer.Draining() {
-		err = cfg.Runtime.Keep(s.name, func() (gen.PID, error) {
-			pid, err := cfg.Runtime.Start(s.name, serviceTarget{s.newProcess()}, ergo.Undecoded)
-			if err == nil && s.onStart != nil {
-				if err = s.runOnStart(pid); err != nil {
-					_ = cfg.Runtime.Kill(pid)
-				}
-			}
-			return pid, err
-		})
+	if cfg.Processes.Drainer.Draining() {
+		return fmt.Errorf("serve %s: %w", string(s.name), peers.ErrStopping)
 	}
-	if err != nil {
+	if err := cfg.Runtime.Keep(s.name, s.startProcess); err != nil {
 		return fmt.Errorf("serve %s: %w", string(s.name), err)
 	}
 	return nil
+}
+
+// startProcess starts or restarts the process of the service, and runs its OnStart hook.
+func (s *service) startProcess() (gen.PID, error) {
+	runtime := s.registry.cfg.Runtime
+	pid, err := runtime.Start(s.name, serviceTarget{s.newProcess()}, ergo.Undecoded)
+	if err != nil || s.onStart == nil {
+		return pid, err
+	}
+	if err := s.runOnStart(pid); err != nil {
+		_ = runtime.Kill(pid)
+		return pid, err
+	}
+	return pid, nil
 }
 
 // requestError is the reply to a request that can't be decoded into the service's request type.

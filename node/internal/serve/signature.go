@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"errors"
 	"fmt"
 	"reflect"
 	"regexp"
@@ -50,23 +49,31 @@ func newMethod(key string, value Method) (*method, error) {
 	if slices.Contains(reserved, parts[1]) {
 		return nil, fmt.Errorf("%s: Elixir reserves this name", parts[1])
 	}
-	if list := strings.TrimSpace(parts[2]); list != "" {
-		for name := range strings.SplitSeq(list, ",") {
-			name = strings.TrimSpace(name)
-			if !paramName.MatchString(name) || slices.Contains(m.names, name) {
-				return nil, fmt.Errorf("%s: %q can't be the name of a parameter", key, name)
-			}
-			m.names = append(m.names, name)
-		}
-	}
-	err := m.setFunc()
-	if err == nil && (m.Timeout < 0 || m.Workers < 0) {
-		err = errors.New("the fields Timeout and Workers can't be negative")
-	}
-	if err != nil {
+	if err := m.setNames(parts[2]); err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
 	}
+	if err := m.setFunc(); err != nil {
+		return nil, fmt.Errorf("%s: %w", key, err)
+	}
+	if m.Timeout < 0 || m.Workers < 0 {
+		return nil, fmt.Errorf("%s: the fields Timeout and Workers can't be negative", key)
+	}
 	return m, nil
+}
+
+// setNames parses a comma-separated list of parameter names.
+func (m *method) setNames(list string) error {
+	if strings.TrimSpace(list) == "" {
+		return nil
+	}
+	for name := range strings.SplitSeq(list, ",") {
+		name = strings.TrimSpace(name)
+		if !paramName.MatchString(name) || slices.Contains(m.names, name) {
+			return fmt.Errorf("%q can't be the name of a parameter", name)
+		}
+		m.names = append(m.names, name)
+	}
+	return nil
 }
 
 // setFunc validates m.Func and derives the method's parameter, result and request types from it.
@@ -91,6 +98,9 @@ func (m *method) setFunc() (err error) {
 	}
 	return withStreamHint(m.setRequests(), m.Params...)
 }
+
+// usesStream reports whether the function takes or returns a stream.
+func (m *method) usesStream() bool { return m.isStream || m.upload != nil }
 
 // checkSingleWorker returns an error if the function would run concurrently with others, which Workers(1) forbids.
 func (m *method) checkSingleWorker() error {

@@ -58,7 +58,8 @@ func (s *serviceProcess) newStream(t *task) *stream {
 // closed, and stops the stream's process if core.exit is set.
 func (s *stream) unlock() {
 	cancel := s.record != nil && s.core.state >= finished
-	pid, exit := s.pid, s.core.exit
+	pid := s.pid
+	exit := s.core.exit
 	if exit != nil {
 		s.pid = gen.PID{}
 	}
@@ -169,9 +170,12 @@ func (s *stream) watchOwner(pid gen.PID) error {
 func (s *stream) finish(value any, err error) bool {
 	reply := success(value)
 	s.mu.Lock()
-	record, abandoned := s.record, s.core.state == closed && s.core.cause == nil
+	record := s.record
+	abandoned := s.core.state == closed && s.core.cause == nil
 	if d, ok := s.core.flow.(*downloadCore); ok {
-		reply, err, abandoned = eof, d.outcome(err), false // a download that is closed early doesn't count as canceled
+		reply = eof
+		err = d.outcome(err)
+		abandoned = false // a download that is closed early doesn't count as canceled
 	}
 	s.core.finish()
 	callerIsBusy := s.core.state == finished && len(s.core.waiting) == 0
@@ -180,30 +184,13 @@ func (s *stream) finish(value any, err error) bool {
 		return false
 	}
 
-	crash, crashed := err.(*process.Crash)
-	switch {
-	case crashed:
-		record(process.CallPanicked)
-	case abandoned:
-		record(process.CallCanceled)
-	default:
-		record(process.InboundResult(err))
-	}
+	record(streamResult(err, abandoned))
 	if err != nil {
 		reply = process.ErrorReply(err)
 	}
-	// Free the worker before waiting for the caller. An upload's result must be encoded before that, because it may point
-	// to data that the next call modifies.
-	if s.task.method.isStream {
-		s.service.endTask(s.task)
-	} else if callerIsBusy {
-		if encoded, ok := encodeAhead(s.task.call.Conn, reply); ok {
-			reply = encoded
-			s.service.endTask(s.task)
-		}
-	}
+	reply = s.freeWorker(reply, callerIsBusy)
 	for _, r := range s.awaitCaller() {
-		if crashed {
+		if crash, crashed := err.(*process.Crash); crashed {
 			r.Fail(crash.ExitReason())
 		} else {
 			_ = r.Reply(reply) // Reply logs encoding errors; any other error means that the caller is gone
@@ -212,11 +199,44 @@ func (s *stream) finish(value any, err error) bool {
 	return true
 }
 
+// streamResult classifies the outcome of a stream for the metrics.
+func streamResult(err error, abandoned bool) process.CallResult {
+	if _, crashed := err.(*process.Crash); crashed {
+		return process.CallPanicked
+	}
+	if abandoned {
+		return process.CallCanceled
+	}
+	return process.InboundResult(err)
+}
+
+// freeWorker frees the worker of a finished stream that may have to wait for its caller, and returns the reply to send. An
+// upload's result must be encoded before that, because it may point to data that the next call modifies.
+func (s *stream) freeWorker(reply any, callerIsBusy bool) any {
+	if s.task.method.isStream {
+		s.service.endTask(s.task)
+		return reply
+	}
+	if !callerIsBusy {
+		return reply
+	}
+	encoded, ok := encodeAhead(s.task.call.Conn, reply)
+	if !ok {
+		return reply
+	}
+	s.service.endTask(s.task)
+	return encoded
+}
+
 // encodeAhead encodes a reply that will be sent later. If encoding fails, ok is false. In that case, pass the unencoded
 // reply to Inbound.Reply, which will hit the same error and report it.
 func encodeAhead(conn *peers.Conn, reply any) (encoded any, ok bool) {
 	b := &batch{conn: conn}
-	if process.Recover(func() error { _, err := b.add(reply); return err }) != nil {
+	err := process.Recover(func() error {
+		_, err := b.add(reply)
+		return err
+	})
+	if err != nil {
 		return nil, false
 	}
 	b.split()

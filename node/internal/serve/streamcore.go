@@ -122,14 +122,18 @@ func (c *streamCore) finish() {
 // interrupt finishes an open stream without waiting for its function. The caller gets cause in place of the outcome.
 func (c *streamCore) interrupt(cause error) {
 	if c.state == open {
-		c.state, c.cause = finished, cause
+		c.state = finished
+		c.cause = cause
 		c.serveWaiting()
 	}
 }
 
 // serveWaiting replies to all pending requests that don't need the function's outcome.
 func (c *streamCore) serveWaiting() {
-	for len(c.waiting) > 0 && c.flow.answer(c.waiting[0]) {
+	for len(c.waiting) > 0 {
+		if answered := c.flow.answer(c.waiting[0]); !answered {
+			break
+		}
 		c.waiting = slices.Delete(c.waiting, 0, 1)
 	}
 	if c.cause == nil || !c.outcomeIsDue() {
@@ -175,7 +179,8 @@ func (c *streamCore) close(reason error) {
 // closeAndTake is the only transition to the closed state. It returns the requests that were waiting.
 func (c *streamCore) closeAndTake() []request {
 	waiting := c.waiting
-	c.state, c.waiting = closed, nil
+	c.state = closed
+	c.waiting = nil
 	c.flow.discard()
 	c.lease.close()
 	c.onClose()

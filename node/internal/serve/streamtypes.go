@@ -21,7 +21,9 @@ func itemOf(t reflect.Type) reflect.Type {
 	switch {
 	case t.Kind() != reflect.Func:
 		return nil
-	case t.CanSeq(), t.CanSeq2() && t.In(0).In(1) == reflect.TypeFor[error]():
+	case t.CanSeq():
+		return t.In(0).In(0)
+	case t.CanSeq2() && t.In(0).In(1) == reflect.TypeFor[error]():
 		return t.In(0).In(0)
 	}
 	return nil
@@ -30,7 +32,10 @@ func itemOf(t reflect.Type) reflect.Type {
 // isReader reports whether t is treated as a stream of bytes. A concrete type that etf can encode is treated as an
 // ordinary value, even if it has a Read method.
 func isReader(t reflect.Type) bool {
-	return t.Implements(readerType) && (t.Kind() == reflect.Interface || etf.CheckType(t) != nil)
+	if !t.Implements(readerType) {
+		return false
+	}
+	return t.Kind() == reflect.Interface || etf.CheckType(t) != nil
 }
 
 // setStreams detects whether the function returns or takes a stream. A stream type in m.Results is replaced with its item
@@ -39,10 +44,12 @@ func (m *method) setStreams() error {
 	for i, t := range m.Results {
 		item := itemOf(t)
 		if isReader(t) {
-			item, m.readsBytes = bytesType, true
+			item = bytesType
+			m.readsBytes = true
 		}
 		if item != nil {
-			m.isStream, m.Results[i] = true, item
+			m.isStream = true
+			m.Results[i] = item
 		}
 	}
 	for i, t := range m.Params {
@@ -57,7 +64,8 @@ func (m *method) setStreams() error {
 		case p.isBytes && !reflect.TypeFor[*uploadSource]().AssignableTo(t):
 			return fmt.Errorf("%s: an upload can't be a %v; use io.Reader", m.names[i], t)
 		case p.isBytes:
-			p.item, m.Params[i] = bytesType, bytesType
+			p.item = bytesType
+			m.Params[i] = bytesType
 		case !t.CanSeq2():
 			return fmt.Errorf("%s: %v can't report that the upload has failed; use iter.Seq2[%v, error]", m.names[i], t, p.item)
 		default:

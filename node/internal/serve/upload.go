@@ -52,7 +52,10 @@ func (s *service) newUploadCall(call ReflectCall, m *method, st *stream) (*uploa
 		err = data.Unmarshal(&f.whole)
 	}
 	if err != nil {
-		whole := map[bool]string{true: "a binary", false: "a list"}[m.upload.isBytes]
+		whole := "a list"
+		if m.upload.isBytes {
+			whole = "a binary"
+		}
 		return nil, Refuse("badarg", "%s: %s must be %s, or the atom upload to send it as a stream", m.name, m.names[m.upload.index], whole)
 	}
 	return f, nil
@@ -134,17 +137,24 @@ func (u *uploadSource) argument() reflect.Value {
 	return reflect.MakeFunc(p.param, func(args []reflect.Value) []reflect.Value {
 		var err error
 		results := []reflect.Value{{}, reflect.ValueOf(&err).Elem()}
-		for more := true; more; {
+		yield := args[0]
+		for {
 			item := reflect.New(p.item)
-			if err = u.decode(item.Interface()); err == io.EOF {
-				break
-			} else if err != nil {
+			err = u.decode(item.Interface())
+			if err == io.EOF {
+				return nil
+			}
+			if err != nil {
 				item.Elem().SetZero()
 			}
 			results[0] = item.Elem()
-			more = args[0].Call(results)[0].Bool() && (err == nil || u.failure() == nil)
+			if more := yield.Call(results)[0].Bool(); !more {
+				return nil
+			}
+			if err != nil && u.failure() != nil { // the error has ended the upload
+				return nil
+			}
 		}
-		return nil
 	})
 }
 
@@ -223,18 +233,21 @@ func (u *uploadSource) Read(p []byte) (int, error) {
 // WriteTo implements io.WriterTo, so that io.Copy needs no buffer.
 func (u *uploadSource) WriteTo(w io.Writer) (total int64, err error) {
 	for {
-		if err := u.fill(); err == io.EOF {
+		err := u.fill()
+		if err == io.EOF {
 			return total, nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return total, err
 		}
 		n, err := w.Write(u.rest)
 		total += int64(n)
-		if u.rest = u.rest[n:]; err == nil && len(u.rest) > 0 {
-			err = io.ErrShortWrite
-		}
+		u.rest = u.rest[n:]
 		if err != nil {
 			return total, err
+		}
+		if len(u.rest) > 0 {
+			return total, io.ErrShortWrite
 		}
 	}
 }

@@ -87,7 +87,8 @@ func (u *uploadCore) take() (message etf.Raw, ok bool, err error) {
 		u.starved = true
 		return message, false, nil
 	}
-	message, u.queue[0] = u.queue[0], etf.Raw{}
+	message = u.queue[0]
+	u.queue[0] = etf.Raw{}
 	u.queue = u.queue[1:]
 	u.lease.setUnread(u.lease.unread - message.Size() - itemOverhead)
 	u.serveWaiting()
@@ -100,26 +101,49 @@ func (u *uploadCore) receive(m process.Message) bool {
 	if u.state != open {
 		return true // drop the item: the caller doesn't know yet that the upload has ended
 	}
+	message, err := u.admit(m)
+	if err != nil {
+		u.interrupt(err)
+		return true
+	}
+	size := message.Size() + itemOverhead
+	u.queue = append(u.queue, message)
+	u.sent += size
+	u.lease.setUnread(u.lease.unread + size)
+	return true
+}
+
+// admit checks a message, charges the budget for it, and returns its body.
+func (u *uploadCore) admit(m process.Message) (etf.Raw, error) {
 	message, _ := m.Body.(etf.Raw)
-	head, n := message.Head()
 	large, truncated := m.Body.(dist.TooLarge)
 	switch {
 	case m.Conn != u.conn:
-		u.interrupt(Refuse("badarg", "the items of an upload must come from the node that opened it"))
+		return message, Refuse("badarg", "the items of an upload must come from the node that opened it")
 	case truncated && large.Limit > 0:
-		u.interrupt(Refuse("badarg", "an item of %d bytes is too large: the limit (max_frame) is %d", large.Size, large.Limit))
-	case truncated || !u.lease.fit(message.Size()):
-		u.interrupt(errNoMemory)
-	case head != "item" && head != "items" || n != 2 || u.eof:
-		u.interrupt(Refuse("badarg", "an upload only accepts {item, Item} and {items, Items} messages, and none after eof"))
-	case u.sent >= 2*u.granted: // allow twice the grant, because senders only estimate the size of an item
-		u.interrupt(Refuse("badarg", "the sender has exceeded the upload's window of %d bytes; call more when it is used up", u.granted))
-	default:
-		u.queue = append(u.queue, message)
-		u.sent += message.Size() + itemOverhead
-		u.lease.setUnread(u.lease.unread + message.Size() + itemOverhead)
+		return message, Refuse("badarg", "an item of %d bytes is too large: the limit (max_frame) is %d", large.Size, large.Limit)
+	case truncated:
+		return message, errNoMemory
 	}
-	return true
+	if !u.lease.fit(message.Size()) {
+		return message, errNoMemory
+	}
+	if !holdsItems(message) || u.eof {
+		return message, Refuse("badarg", "an upload only accepts {item, Item} and {items, Items} messages, and none after eof")
+	}
+	if u.sent >= 2*u.granted { // allow twice the grant, because senders only estimate the size of an item
+		return message, Refuse("badarg", "the sender has exceeded the upload's window of %d bytes; call more when it is used up", u.granted)
+	}
+	return message, nil
+}
+
+// holdsItems reports whether a message is {item, Item} or {items, Items}.
+func holdsItems(message etf.Raw) bool {
+	head, n := message.Head()
+	if n != 2 {
+		return false
+	}
+	return head == "item" || head == "items"
 }
 
 func (u *uploadCore) parse(in *process.Inbound) (request, error) {
@@ -136,18 +160,29 @@ func (u *uploadCore) parse(in *process.Inbound) (request, error) {
 
 func (u *uploadCore) onRequest(r request) {
 	u.eof = u.eof || r.eof
-	if u.starved && 2*u.sent >= u.granted && u.window < maxUploadWindow && u.lease.widen(2*u.window) {
-		u.window *= 2
+	if u.needsLargerWindow() {
+		if u.lease.widen(2 * u.window) {
+			u.window *= 2
+		}
 	}
 	u.starved = false
 }
 
+// needsLargerWindow reports whether the function has run out of items although the sender has used most of its grant.
+func (u *uploadCore) needsLargerWindow() bool {
+	return u.starved && 2*u.sent >= u.granted && u.window < maxUploadWindow
+}
+
 // answer grants the sender the free part of the window. It doesn't reply until at least half of the window is free.
 func (u *uploadCore) answer(r request) bool {
-	if u.state != open || r.eof || u.lease.unread > u.window/2 || u.lease.tooMuchUnread() {
+	if u.state != open || r.eof {
 		return false
 	}
-	u.granted, u.sent = u.window-u.lease.unread, 0
+	if u.lease.unread > u.window/2 || u.lease.tooMuchUnread() {
+		return false
+	}
+	u.granted = u.window - u.lease.unread
+	u.sent = 0
 	r.Post(etf.Tuple{gen.Atom("more"), u.granted})
 	return true
 }

@@ -1,0 +1,128 @@
+package process
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"ergo.services/ergo/gen"
+
+	"gonode/dist"
+	"gonode/etf"
+)
+
+// returnPath describes how the outcome of a call reaches its caller.
+type returnPath struct {
+	respond func(reply any, err error) error // delivers the reply to a local actor; nil for other callers
+	tag     any                              // the first element of the reply
+	alias   gen.Ref                          // where the reply is sent; zero if the caller has no alias
+	items   *dist.Items                      // see PostItems; may be nil
+}
+
+// Reply sends the reply. It blocks while the send queue to the caller's node is full. If the call has already ended, it
+// returns gen.ErrResponseIgnored. If the value can't be encoded, the caller gets {error, Text}, and Reply returns the
+// error. The value may be modified once Reply has returned or has called Waits.
+func (in *Inbound) Reply(value any) error {
+	return in.reply(value, func(sig *dist.Signal) error {
+		if in.Waits == nil {
+			return in.Conn.Send(context.Background(), sig)
+		}
+		return in.Conn.SendEncoded(context.Background(), sig, func(size int) {
+			sig.Message = nil // it has been encoded, so release the value
+			in.Waits(size)
+		})
+	})
+}
+
+// Post is like Reply but never blocks. Use it in the receive loop.
+func (in *Inbound) Post(value any) { _ = in.reply(value, in.Conn.Post) }
+
+// PostItems replies with {ok, list} and never blocks. items holds the elements of list, already encoded for the
+// caller's node, or is nil. PostItems returns false if the caller has stopped waiting.
+func (in *Inbound) PostItems(list any, items *dist.Items) bool {
+	in.back.items = items
+	err := in.reply(etf.Tuple{gen.Atom("ok"), list}, in.Conn.Post)
+	return !errors.Is(err, gen.ErrResponseIgnored)
+}
+
+func (in *Inbound) reply(value any, send func(*dist.Signal) error) (err error) {
+	if !in.end() {
+		return gen.ErrResponseIgnored
+	}
+	defer in.table.Drainer.endCall(in) // Drain must wait until the reply has been sent
+	ended := time.Now()                // taken now, to exclude time spent waiting for the send queue
+	result := CallFailed
+	Contain(func() error { // encoding may call user code
+		failure, _ := value.(error)
+		result = InboundResult(failure)
+		if in.Convert != nil {
+			value = in.Convert(value)
+		}
+		if in.back.respond != nil {
+			return in.back.respond(value, nil)
+		}
+		sig := in.message(value)
+		return send(&sig)
+	}, func(failure error) {
+		err = failure
+		if crash, ok := failure.(*Crash); ok {
+			result = CallPanicked
+			in.table.LogCrash("a reply of "+in.callee(), crash)
+			in.exit(crash.ExitReason())
+		} else if IsUnsendable(failure) {
+			result = CallFailed
+			in.table.cfg.Logger.Error("reply can't be encoded", "process", in.callee(), "error", failure)
+			sig := in.message(etf.Tuple{gen.Atom("error"), errorText(failure)})
+			err = errors.Join(failure, send(&sig))
+		}
+		in.timing.record(in.From.Node, result, ended)
+	})
+	return err
+}
+
+// callee returns the name of the called process, or its pid.
+func (in *Inbound) callee() string { return in.table.label(in.To) }
+
+// message returns the signal that carries the reply. It is addressed to the caller's alias if there is one.
+func (in *Inbound) message(value any) dist.Signal {
+	sig := dist.Signal{
+		Kind:    dist.KindSend,
+		From:    in.To,
+		To:      in.From,
+		Token:   in.Trace.Token(),
+		Message: etf.Tuple{in.back.tag, value},
+		Items:   in.back.items,
+	}
+	if in.back.alias != (gen.Ref{}) && supportsAliases(in.Conn.Flags()) {
+		sig.Target = dist.ToAlias
+		sig.ToAlias = in.back.alias
+	}
+	return sig
+}
+
+func supportsAliases(f dist.Flags) bool { return f.Has(dist.FlagAlias) || f.Has(dist.FlagAltactSig) }
+
+// Fail makes the caller exit, as if the called process had exited with reason.
+func (in *Inbound) Fail(reason any) {
+	if !in.end() {
+		return
+	}
+	defer in.table.Drainer.endCall(in)
+	in.timing.record(in.From.Node, CallPanicked, time.Now())
+	in.exit(reason)
+}
+
+// exit makes the caller exit with reason. The call must already have ended.
+func (in *Inbound) exit(reason any) {
+	if in.back.respond != nil {
+		_ = in.back.respond(nil, &ExitReason{Term: reason})
+		return
+	}
+	if in.monitor != nil {
+		if fired := in.table.Relations.fire(in.monitor, reason); fired {
+			return
+		}
+	}
+	sig := in.message(&etf.Error{Reason: reason})
+	in.table.post(in.Conn, &sig)
+}
