@@ -34,7 +34,7 @@ func TestExportedFunctionsReplyLikeRPC(t *testing.T) {
 		if f == nil {
 			return call.Undefined()
 		}
-		values, err := call.Arguments(f)
+		values, err := call.Arguments(f, false)
 		if err != nil {
 			return call.Outcome(nil, err)
 		}
