@@ -51,7 +51,7 @@ type Program struct {
 	// for each node that goes up or down. If so, these events are logged only at debug level, to avoid duplicates.
 	ShowsNodes func() bool
 
-	// Parent is the Elixir process that has started the program as its child, or nil.
+	// Parent is the Erlang or Elixir process that has started the program as its child, or nil.
 	Parent *parent.Parent
 }
 
@@ -198,7 +198,7 @@ func (r *runner) serve(ctx context.Context, fs *pflag.FlagSet, cfg node.Config, 
 	}
 	defer func() {
 		if err != nil && ctx.Err() == nil { // otherwise the health checks of other nodes would take the shutdown for a deployment
-			program.CloseWith(&node.ExitReason{Term: gen.Atom(contract.ProgramFailed)})
+			reportFailure(n, program)
 		}
 	}()
 
@@ -244,6 +244,13 @@ func (r *runner) serve(ctx context.Context, fs *pflag.FlagSet, cfg node.Config, 
 	case <-n.Done():
 	}
 	return nil
+}
+
+// reportFailure ends the program's process with the exit reason that other nodes recognize as a failure.
+func reportFailure(n *node.Node, program *node.Mailbox) {
+	// Ergo would log the exit as an error of its own, before the real one. The call fails only if the node has stopped.
+	_ = n.Runtime().SetLogLevelProcess(program.PID(), gen.LogLevelDisabled)
+	program.CloseWith(&node.ExitReason{Term: gen.Atom(contract.ProgramFailed)})
 }
 
 // start calls Program.Start, which has no timeout. If ctx is done in the meantime, start cancels Program.Start's context and

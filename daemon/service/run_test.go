@@ -3,6 +3,7 @@
 package service
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -265,8 +266,9 @@ func TestMisspelledPermissionIsRejected(t *testing.T) {
 // The health checks of other nodes monitor the program's process to tell a failure from a deployment.
 func TestProgramProcessRevealsFailedStart(t *testing.T) {
 	env := map[string]string{"XDG_RUNTIME_DIR": t.TempDir(), "GONODE_COOKIE": "secret"}
+	var stderr bytes.Buffer
 	a := &cli.App{
-		Name: "program", Stdout: t.Output(), Stderr: t.Output(),
+		Name: "program", Stdout: t.Output(), Stderr: &stderr,
 		LookupEnv: func(name string) (string, bool) { v, ok := env[name]; return v, ok },
 	}
 	received := make(chan any, 1)
@@ -284,4 +286,6 @@ func TestProgramProcessRevealsFailedStart(t *testing.T) {
 	a.Prepare(root)
 	require.NotEqual(t, cli.ExitOK, a.Execute(t.Context(), root, []string{"--name", "go@127.0.0.1", "--epmd", "none"}))
 	require.Equal(t, &node.ExitReason{Term: gen.Atom(contract.ProgramFailed)}, (<-received).(node.Down).Reason)
+	require.Contains(t, stderr.String(), "no database")
+	require.NotContains(t, stderr.String(), "ERROR", "the log has no error besides the one that the program exits with")
 }
