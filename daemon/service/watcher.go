@@ -13,13 +13,29 @@ import (
 // if the program runs as a Phoenix watcher.
 func withErlang(ctx context.Context, a *cli.App) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	if pipe := erlangPipe(a); pipe != nil {
+	release := func() { cancel(nil) }
+	if !descendsFromErlang(a) {
+		return ctx, release
+	}
+	if port := findPortWithoutInput(); port != nil {
+		go func() { // exits when ctx is done
+			if port.awaitNodeExit(ctx) {
+				cancel(errors.New("the Erlang node that started this program has exited"))
+			}
+		}()
+	} else if pipe := erlangPipe(a); pipe != nil {
 		go func() { // runs until the Erlang node or this process exits
 			awaitClosed(pipe)
 			cancel(errors.New("the Erlang node that started this program has closed its standard input"))
 		}()
 	}
-	return ctx, func() { cancel(nil) }
+	return ctx, release
+}
+
+// descendsFromErlang reports whether an Erlang node has started this program or one of its ancestors.
+func descendsFromErlang(a *cli.App) bool {
+	emulator, _ := a.LookupEnv("EMU") // the erl script sets this, and the emulator's children inherit it
+	return strings.HasPrefix(emulator, "beam")
 }
 
 // erlangPipe returns standard input if this program or an ancestor was started as an Erlang port, as by System.cmd. That
@@ -28,9 +44,8 @@ func withErlang(ctx context.Context, a *cli.App) (context.Context, context.Cance
 // For other programs it returns nil, because a closed standard input is no reason for them to exit. For example, cron
 // closes it immediately.
 func erlangPipe(a *cli.App) *os.File {
-	emulator, _ := a.LookupEnv("EMU") // the erl script sets this, and the emulator's children inherit it
 	stdin, isFile := a.Stdin.(*os.File)
-	if !isFile || !strings.HasPrefix(emulator, "beam") {
+	if !isFile || !descendsFromErlang(a) {
 		return nil
 	}
 	if info, err := stdin.Stat(); err != nil || info.Mode()&os.ModeNamedPipe == 0 {
