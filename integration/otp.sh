@@ -4,7 +4,8 @@
 #   otp.sh [VERSION...]   install the releases 23, 25, 27 and 29, elixir (which uses 27), faketime (a library that shifts the clock),
 #                         foreign (the libraries for C and Java nodes) and prometheus. The default is all of these. elixir23, elixir25 and
 #                         elixir29 are Debian's Elixir versions for those releases, which must also be installed. dialyzer is
-#                         Dialyzer for 27 and elixir, with a table of types (PLT) that takes a minute to build
+#                         Dialyzer for 27 and elixir, with a table of types (PLT) that takes a minute to build. rebar25, rebar27 and
+#                         rebar29 are Debian's rebar3 for those releases, with Common Test and Dialyzer
 #   otp.sh --any          print a release to test with: the system's if it is 25 or later, otherwise 27, which it installs.
 #                         The exit code is 3 if that isn't possible on this system, and 1 if it fails.
 #   otp.sh --dir          print the installation directory
@@ -35,12 +36,12 @@ PACKAGES="erlang-base erlang-crypto erlang-asn1 erlang-public-key erlang-ssl erl
 suite_of() {
   case $1 in
     23 | elixir23) SUITE=bullseye SUITE_PACKAGES="libssl1.1 libgcrypt20 libgpg-error0 liblz4-1 liblzma5 libzstd1" ;;
-    25 | elixir25) SUITE=bookworm SUITE_PACKAGES="libssl3 libcap2 libgcrypt20 libgpg-error0 liblz4-1 liblzma5 libzstd1" ;;
-    27 | elixir | dialyzer) SUITE=trixie SUITE_PACKAGES="libssl3t64 libcap2 libzstd1" ;;
-    29 | elixir29) SUITE=forky SUITE_PACKAGES="libssl3t64 libsctp1 libzstd1" ;;
+    25 | elixir25 | rebar25) SUITE=bookworm SUITE_PACKAGES="libssl3 libcap2 libgcrypt20 libgpg-error0 liblz4-1 liblzma5 libzstd1" ;;
+    27 | elixir | dialyzer | rebar27) SUITE=trixie SUITE_PACKAGES="libssl3t64 libcap2 libzstd1" ;;
+    29 | elixir29 | rebar29) SUITE=forky SUITE_PACKAGES="libssl3t64 libsctp1 libzstd1" ;;
     faketime) SUITE=bullseye ;;                 # the C library of every newer release can load it
     foreign | prometheus) SUITE=bookworm ;;     # newer ones can't be linked with the C library of Debian 12
-    *) die "unknown version $1 (want 23, 25, 27, 29, elixir, elixir23, elixir25, elixir29, dialyzer, faketime, foreign or prometheus)" 2 ;;
+    *) die "unknown version $1 (want 23, 25, 27, 29, elixir, elixir23, elixir25, elixir29, rebar25, rebar27, rebar29, dialyzer, faketime, foreign or prometheus)" 2 ;;
   esac
 }
 
@@ -58,7 +59,8 @@ release_of() {
 is_installed() {
   local top=$DIR/otp$1
   if [[ $1 == elixir* ]]; then [ -x "$DIR/$1/mix" ]; return; fi
-  if [ "$1" = dialyzer ]; then [ -f "$DIR/dialyzer/plt" ]; return; fi
+  if [[ $1 == rebar* ]]; then [ -x "$DIR/$1/rebar3" ]; return; fi
+  if [ "$1" = dialyzer ]; then [ -f "$DIR/dialyzer/plt" ] && [ -f "$DIR/dialyzer/erlang.plt" ]; return; fi
   if [ "$1" = faketime ]; then [ -f "$DIR/faketime/libfaketime.so.1" ]; return; fi
   if [ "$1" = foreign ]; then [ -f "$DIR/foreign/usr/share/java/OtpErlang.jar" ]; return; fi
   if [ "$1" = prometheus ]; then [ -x "$DIR/prometheus/usr/bin/promtool" ]; return; fi
@@ -184,7 +186,18 @@ install_elixir() {
   echo "Elixir: installed in $top"
 }
 
-# The PLT has only the modules that generated modules use. All of OTP and Elixir would take several minutes.
+# install_rebar VERSION
+install_rebar() {
+  local top=$DIR/$1 erlang=$DIR/otp${1#rebar} f
+  (unpack "$1" "$top/root" rebar3 erlang-{common-test,dev,dialyzer,edoc,eunit,parsetools,syntax-tools,tools,xmerl})
+  # Common Test copies these into its reports. They are links to other packages, and the tests don't need them.
+  for f in "$top/root"/usr/lib/erlang/lib/common_test-*/priv/*.js; do rm "$f"; : > "$f"; done
+  script "$top/rebar3" <<< "export ERL_LIBS='$top/root/usr/lib/erlang/lib' ESCRIPT_EMULATOR='$erlang/erl'
+exec '$erlang/root'/usr/lib/erlang/erts-*/bin/escript '$top/root/usr/bin/rebar3' \"\$@\""
+  echo "rebar3: installed in $top"
+}
+
+# The PLTs have only the modules that generated modules and gonode_child.erl use. All of OTP and Elixir would take several minutes.
 install_dialyzer() {
   local top=$DIR/dialyzer
   (unpack dialyzer "$top/root" erlang-dialyzer erlang-syntax-tools)
@@ -196,6 +209,14 @@ install_dialyzer() {
     :dialyzer.run(analysis_type: :plt_build, files: files, output_plt: to_charlist(hd(System.argv())), warnings: [:no_unknown])
   ' "$top/plt.new" > "$top/log" 2>&1 || die "Dialyzer can't build its PLT:"$'\n'"$(tail -n 5 "$top/log")"
   mv "$top/plt.new" "$top/plt"
+  ERL_LIBS=$top/root/usr/lib/erlang/lib "$DIR/otp27/erl" -noinput -eval '
+    Modules = [application, binary, code, erl_epmd, erlang, filename, gen_server, gen_tcp, inet, inet_tcp_dist, init, maps, net_kernel, os,
+               supervisor, unicode],
+    Files = [code:where_is_file(atom_to_list(Module) ++ ".beam") || Module <- Modules],
+    dialyzer:run([{analysis_type, plt_build}, {files, Files}, {output_plt, hd(init:get_plain_arguments())}, {warnings, [no_unknown]}]),
+    halt().
+  ' -extra "$top/plt.new" > "$top/log" 2>&1 || die "Dialyzer can't build its PLT:"$'\n'"$(tail -n 5 "$top/log")"
+  mv "$top/plt.new" "$top/erlang.plt"
   echo "Dialyzer: installed in $top"
 }
 
@@ -258,6 +279,7 @@ for version; do
   command -v apt-get > /dev/null || die "this needs apt-get, which Debian and Ubuntu have" 3
   case $version in
     elixir*) install_elixir "$version" ;;
+    rebar*) install_rebar "$version" ;;
     dialyzer) install_dialyzer ;;
     faketime) install_faketime ;;
     foreign) install_foreign ;;

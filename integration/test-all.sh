@@ -45,7 +45,7 @@ require_postgres() {
 require_erlang() {
   require gcc gcc libc6-dev && require ip iproute2 && require systemd-analyze systemd && require openssl openssl &&
     require jq jq && require curl curl && require chromium chromium && require javac default-jdk-headless && require_postgres &&
-    require /usr/sbin/pgbouncer pgbouncer && integration/otp.sh && integration/otp.sh dialyzer
+    require /usr/sbin/pgbouncer pgbouncer && integration/otp.sh && integration/otp.sh dialyzer rebar29
 }
 
 # with_race ARG...: runs go test with the race detector. vet is left to `make lint`. By default, the detector delays the exit
@@ -68,7 +68,7 @@ erlang() {
   require_erlang || return
   # Compile the later packages while the tests of the first ones wait. The tests report any errors.
   nice $GO list -race -export -test -deps ./integration/... > /dev/null 2>&1 &
-  local status=0 needs="long docs elixir dialyzer hosts memory postgres prometheus faketime foreign systemd openssl chromium ipv6 loopbacks script"
+  local status=0 needs="long docs elixir dialyzer rebar hosts memory postgres prometheus faketime foreign systemd openssl chromium ipv6 loopbacks script"
   local by_release=(./integration/{protocol,cluster,inspect,serve})
   GONODE_TEST="$needs otp23 otp25 otp27 otp29" with_nodes "${by_release[@]}" || status=1
   # shellcheck disable=SC2046
@@ -77,7 +77,7 @@ erlang() {
 }
 
 matrix() {
-  require_erlang && integration/otp.sh elixir23 elixir25 elixir29 || return
+  require_erlang && integration/otp.sh elixir23 elixir25 elixir29 rebar25 rebar27 || return
   local status=0
   $GOTEST -vet=off -run 'TestRandomStreamEventsKeepInvariants|TestServerKeepsDeliveryGuarantees' ./node/internal/serve ./events || status=1
   with_nodes ./integration/cluster -minutes 3 -form-watch 5s || status=1

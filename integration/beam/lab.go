@@ -113,6 +113,15 @@ func (l *Lab) Prometheus(program string) (string, error) {
 	return path, nil
 }
 
+// Rebar returns the path of rebar3 for a release.
+func (l *Lab) Rebar(release string) (string, error) {
+	path := filepath.Join(l.dir, "rebar"+release, "rebar3")
+	if _, err := os.Stat(path); err != nil {
+		return "", fmt.Errorf("rebar3 is missing: run `integration/otp.sh %[1]s rebar%[1]s`: %w", release, err)
+	}
+	return path, nil
+}
+
 // helper returns a directory with the helper modules, compiled for a release. The directory's name contains a hash of
 // the sources, so later runs can reuse it.
 func (l *Lab) helper(ctx context.Context, release string) (string, error) {

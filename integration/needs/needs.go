@@ -66,6 +66,9 @@ func Elixir(t TB) { t.Helper(); need(t, "elixir") }
 // Dialyzer is for tests that run Dialyzer, which `integration/otp.sh dialyzer` installs.
 func Dialyzer(t TB) { t.Helper(); need(t, "dialyzer") }
 
+// Rebar is for tests that run rebar3, which `integration/otp.sh rebar27` installs for Erlang/OTP 27.
+func Rebar(t TB) { t.Helper(); need(t, "rebar") }
+
 // QuickElixir is like Elixir, but `make test` also runs these tests, provided that otp.sh has installed Elixir.
 func QuickElixir(t TB) {
 	t.Helper()

@@ -1,5 +1,6 @@
-// Package parent implements the Go side of a program that runs as the child of an Elixir supervisor. The other side is
-// internal/elixir/lib/gonode/child.ex, which starts the program as a port.
+// Package parent implements the Go side of a program that runs as the child of a supervisor on the BEAM. The other side,
+// which starts the program as a port, is internal/elixir/lib/gonode/child.ex or examples/rebar3/src/gonode_child.erl.
+// Users have copies of both, so the protocol must stay compatible.
 //
 // The parent passes its name and the node's configuration in environment variables. Parent and program then communicate
 // over Erlang distribution: the program sends {started, OSPid, Pid} when it is connected and {ready, Pid} when it can
@@ -38,7 +39,7 @@ const (
 	loopbackVariable = "GONODE_PARENT_LOOPBACK" // the loopback TCP port that the parent opened for this program
 )
 
-// Parent is the Elixir process that has started this program.
+// Parent is the Erlang or Elixir process that has started this program.
 type Parent struct {
 	process      gen.ProcessID
 	port         string

@@ -1,0 +1,12 @@
+-module(shop_app).
+-behaviour(application).
+
+-export([start/2, stop/1]).
+
+-spec start(application:start_type(), term()) -> supervisor:startlink_ret().
+start(_Type, _Args) ->
+    shop_sup:start_link().
+
+-spec stop(term()) -> ok.
+stop(_State) ->
+    ok.
