@@ -47,9 +47,10 @@ func reports(v *view, n *Node) []Problem {
 			p.Note = "disk almost full"
 			p.Why = "By default, os_mon raises this alarm when a disk is more than 80% full."
 			p.Fix = "Free disk space."
-		case r.Name == "system_memory_high_watermark" && n.Scan.HostMemory.Limit > 0 && !n.Scan.HostMemory.near(nearLimit):
-			continue // a false alarm: os_mon counts the file cache as used memory
 		case r.Name == "system_memory_high_watermark":
+			if memory := n.Scan.HostMemory; memory.Limit > 0 && !memory.near(nearLimit) {
+				continue // a false alarm: os_mon counts the file cache as used memory
+			}
 			p.Text = "The host of " + short + " is low on memory"
 			p.Note = "low host memory"
 			p.Why = "By default, os_mon raises this alarm when more than 80% of the memory is in use."
@@ -69,9 +70,11 @@ func reports(v *view, n *Node) []Problem {
 // alarms finds a RabbitMQ node that blocks its publishers.
 func alarms(v *view, n *Node) (found []Problem) {
 	for _, resource := range n.Scan.Alarms {
-		lack, fix := resource, "Let clients consume messages, or raise the limit."
+		lack := resource
+		fix := "Let clients consume messages, or raise the limit."
 		if resource == "disk" {
-			lack, fix = "disk space", "Free disk space, or lower disk_free_limit."
+			lack = "disk space"
+			fix = "Free disk space, or lower disk_free_limit."
 		}
 		found = append(found, Problem{
 			Kind:  KindAlarm,

@@ -66,24 +66,42 @@ func (n *Node) Record(o Outcome, queries ...Query) {
 // failed too, because their results are out of date.
 func (n *Node) outcome(queries []Query) (worst Outcome) {
 	for _, q := range queries {
-		o, known := n.Outcomes[q]
-		if pulse := n.Outcomes[QueryPulse]; pulse.State == Failed {
-			o = pulse
-		} else if !known && q != QueryRestarts {
-			o.State = Pending
-		}
-		if o.State > worst.State {
+		if o := n.outcomeOf(q); o.State > worst.State {
 			worst = o
 		}
 	}
 	return worst
 }
 
+func (n *Node) outcomeOf(q Query) Outcome {
+	if pulse := n.Outcomes[QueryPulse]; pulse.State == Failed {
+		return pulse
+	}
+	o, hasRun := n.Outcomes[q]
+	if !hasRun && q != QueryRestarts {
+		return Outcome{State: Pending}
+	}
+	return o
+}
+
 // covers reports whether the rule is expected to check n.
 func (r *rule) covers(n *Node) bool {
+	if r.area == "" || !n.isReachable() {
+		return false
+	}
+	if r.on == nil {
+		return !n.Foreign
+	}
+	return r.on(n)
+}
+
+// isReachable reports whether the node is queried and responds, even if only with an error.
+func (n *Node) isReachable() bool {
+	if n.Hidden || n.IsSilent() {
+		return false
+	}
 	_, responded := n.Latest()
-	isPresent := !n.Hidden && !n.IsSilent() && (responded || n.Outcomes[QueryPulse].State == Failed)
-	return r.area != "" && isPresent && (r.on == nil && !n.Foreign || r.on != nil && r.on(n))
+	return responded || n.Outcomes[QueryPulse].State == Failed
 }
 
 // Checked returns a sentence that lists what was checked on all nodes, and text that lists what wasn't, or can't be judged

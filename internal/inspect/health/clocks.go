@@ -42,14 +42,16 @@ func clocks(v *view) []Problem {
 	middle := all[len(all)/2].ahead
 	var found []Problem
 	for _, c := range all {
-		off, way := c.ahead-middle, "ahead"
-		if off < 0 {
-			off, way = -off, "behind"
+		skew := c.ahead - middle
+		if skew.Abs() < minSkew {
+			continue
 		}
-		if off >= minSkew {
-			text := fmt.Sprintf("The clock of %s is %s %s", v.short[c.node.Name], duration(off), way)
-			found = append(found, wrongClock(text, c.node.Name))
+		way := "ahead"
+		if skew < 0 {
+			way = "behind"
 		}
+		text := fmt.Sprintf("The clock of %s is %s %s", v.short[c.node.Name], duration(skew.Abs()), way)
+		found = append(found, wrongClock(text, c.node.Name))
 	}
 	return found
 }

@@ -12,7 +12,14 @@ var databasesRule = rule{
 	kinds: []string{KindSplit, KindStranger, KindMasters},
 	needs: []Query{QueryDatabase},
 	find:  join(databases, renamed),
-	on:    func(n *Node) bool { return n.runs("mnesia") || n.Scan.Database != nil && !n.Scan.Database.Raft },
+	on:    (*Node).usesMnesia,
+}
+
+func (n *Node) usesMnesia() bool {
+	if n.runs("mnesia") {
+		return true
+	}
+	return n.Scan.Database != nil && !n.Scan.Database.Raft
 }
 
 // Database is one node's view of a replicated database, which is either Mnesia or RabbitMQ's Khepri.
@@ -53,9 +60,10 @@ func databases(v *view) []Problem {
 		}
 	}
 	nodes = slices.DeleteFunc(nodes, func(n *Node) bool { return isSeparate[n] || n.Scan.Database.Raft })
-	for _, database := range components(nodes, func(a *Node) []*Node {
+	fellowMembers := func(a *Node) []*Node {
 		return slices.DeleteFunc(slices.Clone(knownBy[a.Name]), func(b *Node) bool { return !a.knows(b) })
-	}) {
+	}
+	for _, database := range components(nodes, fellowMembers) {
 		if sides := sidesOf(database); len(sides) > 1 {
 			found = append(found, v.split(sides))
 		} else {
@@ -96,10 +104,16 @@ func components(nodes []*Node, related func(*Node) []*Node) (all [][]*Node) {
 	}
 	for _, n := range nodes {
 		var group []*Node
-		for queue := []*Node{n}; len(queue) > 0; queue = queue[1:] {
-			if next := queue[0]; isLeft[next] {
-				isLeft[next], group, queue = false, append(group, next), append(queue, related(next)...)
+		queue := []*Node{n}
+		for len(queue) > 0 {
+			next := queue[0]
+			queue = queue[1:]
+			if !isLeft[next] {
+				continue
 			}
+			isLeft[next] = false
+			group = append(group, next)
+			queue = append(queue, related(next)...)
 		}
 		if group != nil {
 			all = append(all, group)
@@ -132,23 +146,15 @@ func (v *view) expects(nodes []*Node, n *Node) *Node {
 // sidesOf groups the nodes of a partitioned database into sides whose data has diverged; Mnesia doesn't merge the data, even
 // after the nodes reconnect. The last side is the one whose data should be kept. The result is nil if there is no split.
 func sidesOf(database []*Node) [][]*Node {
-	differ := func(a, b *Node) bool {
-		x, y := a.Scan.Database, b.Scan.Database
-		alone := a.knows(b) && b.knows(a) && !slices.Contains(x.Running, b.Name) && !slices.Contains(y.Running, a.Name)
-		alone = alone && !a.scannedBefore(b.started()) && !b.scannedBefore(a.started()) // an older scan says nothing about a restarted node
-		return a != b && (alone || slices.Contains(x.Apart, b.Name) || slices.Contains(y.Apart, a.Name))
-	}
 	lost := map[*Node]string{} // for each node, the peers it has diverged from; nodes on one side have the same value
-	isSplit := false
 	for _, a := range database {
 		for _, b := range database {
-			if differ(a, b) {
+			if a != b && haveDiverged(a, b) {
 				lost[a] += b.Name + " "
-				isSplit = true
 			}
 		}
 	}
-	if !isSplit {
+	if len(lost) == 0 {
 		return nil
 	}
 	sides := components(database, func(a *Node) []*Node {
@@ -161,6 +167,22 @@ func sidesOf(database []*Node) [][]*Node {
 		return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(knownLosses(a), knownLosses(b)))
 	})
 	return sides
+}
+
+// haveDiverged reports whether two members of a database have separate copies of the data.
+func haveDiverged(a, b *Node) bool {
+	if slices.Contains(a.Scan.Database.Apart, b.Name) || slices.Contains(b.Scan.Database.Apart, a.Name) {
+		return true
+	}
+	return a.runsWithout(b) && b.runsWithout(a)
+}
+
+// runsWithout reports whether n lists other as a member of its database, but doesn't replicate with it.
+func (n *Node) runsWithout(other *Node) bool {
+	if n.scannedBefore(other.started()) {
+		return false // an older scan says nothing about a restarted node
+	}
+	return n.knows(other) && !slices.Contains(n.Scan.Database.Running, other.Name)
 }
 
 // split returns the problem for a partitioned database. The suggested fix keeps the data of the last element of sides.
@@ -191,12 +213,23 @@ func (v *view) split(sides [][]*Node) Problem {
 		return p
 	}
 	p.Fix += "They restart the other nodes and keep them from loading stale data from each other. Check again afterwards."
-	if names := namesOf(keep); !slices.ContainsFunc(names, func(name string) bool { return !isPlain(name) }) {
-		masters := `"[['` + strings.Join(names, "','") + `']]"`
-		p.Run = slices.Concat(onEach("gonode call %s mnesia set_master_nodes "+masters, others),
-			onEach("gonode call %s init restart", others))
-	}
+	p.Run = reloadFrom(keep, others)
 	return p
+}
+
+// reloadFrom returns the commands that make the other nodes load their Mnesia data from masters. It returns nil if a
+// master's name isn't safe in a shell.
+func reloadFrom(masters, others []*Node) []string {
+	for _, n := range masters {
+		if !isPlain(n.Name) {
+			return nil
+		}
+	}
+	arguments := `"[['` + strings.Join(namesOf(masters), "','") + `']]"`
+	return slices.Concat(
+		onEach("gonode call %s mnesia set_master_nodes "+arguments, others),
+		onEach("gonode call %s init restart", others),
+	)
 }
 
 // emptyDatabase reports that n has created a new database, although member still lists n as part of the old one.

@@ -62,8 +62,10 @@ func (n *Node) errorLevel() (median Errors, level string) {
 	if len(n.Errors) == 0 {
 		return Errors{}, ""
 	}
-	sorted := slices.SortedFunc(slices.Values(n.recentErrors()), func(a, b Errors) int { return cmp.Compare(a.rate(), b.rate()) })
-	median, limit := sorted[(len(sorted)-1)/2], n.badErrorRate()
+	byRate := func(a, b Errors) int { return cmp.Compare(a.rate(), b.rate()) }
+	sorted := slices.SortedFunc(slices.Values(n.recentErrors()), byRate)
+	median = sorted[(len(sorted)-1)/2]
+	limit := n.badErrorRate()
 	if median.Count < fewErrors || median.rate() < limit/10 {
 		return median, ""
 	}
@@ -116,12 +118,20 @@ func typicalCrash(windows []Errors) (typical Crash, share float64) {
 	for _, c := range examples {
 		votes[c.Place]++
 	}
+	const minShare = 0.2
 	for _, c := range examples {
-		if s := votes[c.Place] / float64(len(examples)); c.Place != "" && s >= max(share, 0.2) {
-			typical, share = c, s
-		} else if typical.Place+typical.Reason == "" {
-			typical.Reason = c.Reason
+		placeShare := votes[c.Place] / float64(len(examples))
+		if c.Place != "" && placeShare >= max(share, minShare) {
+			typical, share = c, placeShare
 		}
 	}
-	return typical, share
+	if share > 0 {
+		return typical, share
+	}
+	for _, c := range examples {
+		if c.Reason != "" {
+			return Crash{Reason: c.Reason}, 0
+		}
+	}
+	return Crash{}, 0
 }

@@ -148,8 +148,14 @@ func (n *Node) MayGrow() bool {
 
 // harmfulGrowth returns how fast p is growing in bytes per second, or 0 if the growth is harmless.
 func (n *Node) harmfulGrowth(p memoryPart) float64 {
+	if n.Scan == nil || n.Scan.Free <= 0 {
+		return 0 // the available memory is unknown
+	}
 	rate, took := n.growthOf(p.size, minGrowth)
-	if rate == 0 || took < p.least || n.Scan == nil || n.Scan.Free <= 0 || n.fullIn(rate) > soonFull {
+	if rate == 0 || took < p.least {
+		return 0
+	}
+	if n.fullIn(rate) > soonFull {
 		return 0
 	}
 	return rate
@@ -164,11 +170,7 @@ func (n *Node) fullIn(rate float64) time.Duration {
 // grows steadily by at least minRate. It splits the pulses into three periods and compares the minimum of each, so that
 // uncollected garbage doesn't count as growth.
 func (n *Node) growthOf(size func(Pulse) int64, minRate float64) (rate float64, took time.Duration) {
-	pulses, isSilent := n.Pulses, func(p Pulse) bool { return p.Silent }
-	// Clone only if necessary. Otherwise, this copy would cause most of the allocations of an idle gonode process.
-	if slices.ContainsFunc(pulses, isSilent) {
-		pulses = slices.DeleteFunc(slices.Clone(pulses), isSilent)
-	}
+	pulses := n.answeredPulses()
 	if len(pulses) < 3 {
 		return 0, 0
 	}
@@ -177,14 +179,27 @@ func (n *Node) growthOf(size func(Pulse) int64, minRate float64) (rate float64, 
 		third := pulses[i*len(pulses)/3 : (i+1)*len(pulses)/3]
 		least[i] = slices.MinFunc(third, func(a, b Pulse) int { return cmp.Compare(size(a), size(b)) })
 	}
+	between := func(a, b Pulse) float64 { return float64(size(b)-size(a)) / max(b.At.Sub(a.At), 1).Seconds() }
+	if between(least[0], least[1]) < minRate || between(least[1], least[2]) < minRate {
+		return 0, 0
+	}
+
+	// Growth that isn't much larger than the fluctuation may be chance.
 	var largestDrop int64
 	for i := 1; i < len(pulses); i++ {
 		largestDrop = max(largestDrop, size(pulses[i-1])-size(pulses[i]))
 	}
-	between := func(a, b Pulse) float64 { return float64(size(b)-size(a)) / max(b.At.Sub(a.At), 1).Seconds() }
-	mayBeChance := size(least[2])-size(least[0]) < 5*largestDrop
-	if between(least[0], least[1]) < minRate || between(least[1], least[2]) < minRate || mayBeChance {
+	if size(least[2])-size(least[0]) < 5*largestDrop {
 		return 0, 0
 	}
 	return between(least[0], least[2]), pulses[len(pulses)-1].At.Sub(pulses[0].At)
+}
+
+// answeredPulses returns the pulses that the node has responded to. The caller must not modify them.
+func (n *Node) answeredPulses() []Pulse {
+	isSilent := func(p Pulse) bool { return p.Silent }
+	if !slices.ContainsFunc(n.Pulses, isSilent) {
+		return n.Pulses // a copy would cause most of the allocations of an idle gonode process
+	}
+	return slices.DeleteFunc(slices.Clone(n.Pulses), isSilent)
 }

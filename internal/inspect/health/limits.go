@@ -2,7 +2,6 @@ package health
 
 import (
 	"fmt"
-	"slices"
 	"time"
 )
 
@@ -29,12 +28,24 @@ type limit struct {
 }
 
 var fixedLimits = []limit{
-	{KindAtoms, func(p Pulse) Usage { return p.Atoms }, "At the limit, the node crashes. Atoms are never freed.",
-		"Restart the node soon, and look for code that creates atoms from input, such as binary_to_atom or String.to_atom."},
-	{KindProcesses, func(p Pulse) Usage { return p.Processes }, "At the limit, the node can't spawn processes.",
-		"Look for processes that are started faster than they exit, or that never exit."},
-	{KindPorts, func(p Pulse) Usage { return p.Ports }, "At the limit, the node can't open connections.",
-		"Look for clients that stay connected, and for sockets that are never closed."},
+	{
+		kind:  KindAtoms,
+		usage: func(p Pulse) Usage { return p.Atoms },
+		why:   "At the limit, the node crashes. Atoms are never freed.",
+		fix:   "Restart the node soon, and look for code that creates atoms from input, such as binary_to_atom or String.to_atom.",
+	},
+	{
+		kind:  KindProcesses,
+		usage: func(p Pulse) Usage { return p.Processes },
+		why:   "At the limit, the node can't spawn processes.",
+		fix:   "Look for processes that are started faster than they exit, or that never exit.",
+	},
+	{
+		kind:  KindPorts,
+		usage: func(p Pulse) Usage { return p.Ports },
+		why:   "At the limit, the node can't open connections.",
+		fix:   "Look for clients that stay connected, and for sockets that are never closed.",
+	},
 }
 
 // forecast returns the problem level, or "" if there is no problem. It also returns the time until the limit is reached,
@@ -43,13 +54,17 @@ var fixedLimits = []limit{
 func (l limit) forecast(n *Node) (level string, fullIn time.Duration) {
 	last, _ := n.Latest()
 	u := l.usage(last)
-	if rate, _ := n.growthOf(func(p Pulse) int64 { return l.usage(p).Used }, 1); rate > 0 {
+	used := func(p Pulse) int64 { return l.usage(p).Used }
+	if rate, _ := n.growthOf(used, 1); rate > 0 {
 		fullIn = time.Duration(float64(u.Limit-u.Used)/rate+1) * time.Second
 	}
+	isFullWithin := func(d time.Duration) bool { return 0 < fullIn && fullIn < d }
 	switch {
-	case u.near(nearLimit), u.near(0.4) && fullIn > 0 && fullIn < imminent:
+	case u.near(nearLimit):
 		return Bad, fullIn
-	case u.near(0.2) && fullIn > 0 && fullIn < soonFull:
+	case u.near(0.4) && isFullWithin(imminent):
+		return Bad, fullIn
+	case u.near(0.2) && isFullWithin(soonFull):
 		return Warn, fullIn
 	}
 	return "", 0
@@ -58,9 +73,23 @@ func (l limit) forecast(n *Node) (level string, fullIn time.Duration) {
 // RunsOut reports whether the node is running out of memory, files, processes or ports. If so, the caller should look up
 // the largest consumers.
 func (n *Node) RunsOut() bool {
-	return n.Scan != nil && n.Scan.Files.near(nearFull) ||
-		slices.ContainsFunc(memoryParts, func(p memoryPart) bool { return n.harmfulGrowth(p) > 0 }) ||
-		slices.ContainsFunc(fixedLimits, func(l limit) bool { level, _ := l.forecast(n); return level != "" && l.kind != KindAtoms })
+	if n.Scan != nil && n.Scan.Files.near(nearFull) {
+		return true
+	}
+	for _, part := range memoryParts {
+		if n.harmfulGrowth(part) > 0 {
+			return true
+		}
+	}
+	for _, l := range fixedLimits {
+		if l.kind == KindAtoms { // atoms have no owner to look up
+			continue
+		}
+		if level, _ := l.forecast(n); level != "" {
+			return true
+		}
+	}
+	return false
 }
 
 // limits checks whether a node is close to its limit of atoms, processes or ports, or will reach it soon.
@@ -85,8 +114,11 @@ func (v *view) nearLimit(n *Node, u Usage, what string, p Problem) Problem {
 	p.Text = fmt.Sprintf("%s is using %s of its %s %s", v.short[n.Name], count(u.Used), count(u.Limit), what)
 	p.many = "are running out of " + what
 	p.Note = fmt.Sprintf("%d%% of its %s", 100*u.Used/u.Limit, what)
-	switch in := n.Inside; {
-	case in == nil || p.Kind == KindAtoms:
+	in := n.Inside
+	if in == nil || p.Kind == KindAtoms {
+		return p
+	}
+	switch {
 	case p.Kind == KindProcesses:
 		p.Why += fmt.Sprintf(" At least %s of the processes are in %s.", count(in.CommonPlace.Count), Module(in.CommonPlace.Name))
 	case 10*in.PortOwner.Count > u.Used:

@@ -24,13 +24,18 @@ const (
 // overload finds a node whose run queues were long in three consecutive pulses.
 func overload(v *view, n *Node) []Problem {
 	last := recent(n.Pulses, Confirmations)
+	if last == nil {
+		return nil
+	}
 	threshold := int64(overloaded)
 	if n.Foreign {
 		threshold = badlyOverloaded // a Go node's count is inflated by the goroutines that serve our query
 	}
-	isBusy := func(p Pulse) bool { return p.Schedulers > 0 && p.Waiting >= threshold*max(p.Schedulers, 2) }
-	if last == nil || !isBusy(last[0]) || !isBusy(last[1]) || !isBusy(last[2]) {
-		return nil
+	for _, p := range last {
+		isBusy := p.Schedulers > 0 && p.Waiting >= threshold*max(p.Schedulers, 2)
+		if !isBusy {
+			return nil
+		}
 	}
 	least := slices.MinFunc(last, func(a, b Pulse) int { return cmp.Compare(a.Waiting, b.Waiting) })
 	why, fix := n.shortOfCPU(last)

@@ -69,9 +69,14 @@ func (m *Mailbox) waitsIn() *activity {
 
 // isInFunction reports whether one of the five innermost stack frames starts with one of the given prefixes.
 func (m *Mailbox) isInFunction(functions ...string) bool {
-	return slices.ContainsFunc(m.Stack[:min(len(m.Stack), 5)], func(frame string) bool {
-		return slices.ContainsFunc(functions, func(f string) bool { return strings.HasPrefix(frame, f) })
-	})
+	for _, frame := range m.Stack[:min(len(m.Stack), 5)] {
+		for _, prefix := range functions {
+			if strings.HasPrefix(frame, prefix) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // mayBeStuck reports whether a process that makes no progress deserves a warning even though its mailbox is short. Processes
@@ -79,7 +84,11 @@ func (m *Mailbox) isInFunction(functions ...string) bool {
 // accumulate late replies, so they must also have more than a few messages.
 func (m *Mailbox) mayBeStuck() bool {
 	const few = 100
-	return m.Waits && m.waitsIn() != nil && (!strings.HasPrefix(m.Name, "<") || m.Messages >= few)
+	if !m.Waits || m.waitsIn() == nil {
+		return false
+	}
+	isRegistered := !strings.HasPrefix(m.Name, "<")
+	return isRegistered || m.Messages >= few
 }
 
 // chain returns m.Calls up to and including the first process that is waiting for something other than a reply. Stopping
@@ -93,87 +102,149 @@ func (m *Mailbox) chain() []Mailbox {
 	return m.Calls
 }
 
-// queuedAt returns the mailbox that holds the requests of the blocked callers. It returns nil if the requests aren't in a
-// mailbox, for example because a pool keeps them in its state.
-func (n *Node) queuedAt(b *blockage) *Mailbox {
-	all := n.Samples[len(n.Samples)-1].Mailboxes
-	i := slices.IndexFunc(all, func(m Mailbox) bool { return m.Name == b.target() && 2*m.Messages >= b.Count })
-	if i < 0 {
-		return nil
-	}
-	return &all[i]
+// isQueuedInMailbox reports whether the requests of the blocked callers are in a mailbox. They aren't if a pool keeps them in
+// its state, for example.
+func (n *Node) isQueuedInMailbox(b *blockage) bool {
+	return slices.ContainsFunc(n.latestSample().Mailboxes, func(m Mailbox) bool {
+		return m.Name == b.target() && 2*m.Messages >= b.Count
+	})
 }
 
-// progress compares a mailbox in the latest sample with the preceding samples that contain it. It returns the time
-// until the mailbox will be empty (0 if it isn't shrinking), whether it has grown recently, and whether its process is
-// stuck.
-func (n *Node) progress(m Mailbox) (emptyIn time.Duration, grows, isStuck bool) {
-	last, seen := n.Samples[len(n.Samples)-1], 0
+// callersOf returns the blockage whose requests are queued in m, or nil.
+func (n *Node) callersOf(m Mailbox, blockages []blockage) *blockage {
+	for i := range blockages {
+		if b := &blockages[i]; b.target() == m.Name && n.isQueuedInMailbox(b) {
+			return b
+		}
+	}
+	return nil
+}
+
+// progress describes how a mailbox has changed recently.
+type progress struct {
+	emptyIn time.Duration // the time until it will be empty; 0 if it isn't shrinking
+	grows   bool
+	isStuck bool // its process isn't running
+}
+
+// progress compares a mailbox in the latest sample with the preceding samples that contain it.
+func (n *Node) progress(m Mailbox) (p progress) {
+	seen := 0
 	for _, s := range slices.Backward(n.Samples) {
 		i := slices.IndexFunc(s.Mailboxes, func(old Mailbox) bool { return old.Name == m.Name })
 		if i < 0 {
 			break
 		}
 		seen++
-		growth := m.Messages - s.Mailboxes[i].Messages
+		old := s.Mailboxes[i]
+		growth := m.Messages - old.Messages
 		if growth < 0 {
-			emptyIn = time.Duration(float64(last.At.Sub(s.At)) * float64(m.Messages) / float64(-growth))
+			elapsed := n.latestSample().At.Sub(s.At)
+			p.emptyIn = time.Duration(float64(elapsed) * float64(m.Messages) / float64(-growth))
 		}
-		// Even a stuck process uses a few reductions for each of our queries and each new message, so allow a margin.
 		if seen == Confirmations {
-			grows, isStuck = growth > 0, m.Reductions-s.Mailboxes[i].Reductions < 100+2*growth
+			p.grows = growth > 0
+			// Even a stuck process uses a few reductions for each of our queries and each new message, so allow a margin.
+			p.isStuck = m.Reductions-old.Reductions < 100+2*growth
 		}
 	}
-	return emptyIn, grows, isStuck && emptyIn == 0
+	if p.emptyIn != 0 {
+		p.isStuck = false
+	}
+	return p
 }
 
-// mailboxes finds processes that can't keep up with their messages. The level is Bad if callers aren't being served, or
-// if a process with a long mailbox is stuck. If several processes are blocked by the same process, only the longest
-// mailbox is reported.
+// A backlogged process is one with messages in its mailbox.
+type backlogged struct {
+	Mailbox
+	progress
+	callers *blockage // nil if no callers are waiting for it
+}
+
+// level returns Bad if callers aren't being served, or if the process is stuck with a long mailbox. It returns "" if there
+// is no problem.
+func (b *backlogged) level() string {
+	isLong := b.Messages >= longMailbox
+	callersLevel := b.callersLevel()
+	switch {
+	case callersLevel == Bad:
+		return Bad
+	case b.isStuck && isLong:
+		return Bad
+	case b.isStuck && b.isDeadlocked():
+		return Bad
+	case isLong:
+		return Warn
+	case b.isStuck && b.mayBeStuck():
+		return Warn
+	}
+	return callersLevel
+}
+
+// callersLevel rates the effect on the callers.
+func (b *backlogged) callersLevel() string {
+	if b.callers == nil {
+		return ""
+	}
+	hasBacklog := b.Messages >= backlog && b.emptyIn == 0
+	if !hasBacklog || b.callers.level == Bad {
+		return b.callers.level
+	}
+	// Callers that time out leave their requests in the mailbox.
+	callersGiveUp := b.grows && b.Messages >= b.callers.Count+b.callers.Unseen+backlog
+	return badIf(!b.callers.served || callersGiveUp)
+}
+
+// mailboxes finds processes that can't keep up with their messages. If several processes are blocked by the same process,
+// only the longest mailbox is reported, unless a shorter one has a worse level.
 func mailboxes(v *view, n *Node) (found []Problem) {
 	if len(n.Samples) == 0 {
 		return nil
 	}
-	blockages, where, reported := n.blockages(), v.short[n.Name], map[string]bool{}
-	for _, m := range n.Samples[len(n.Samples)-1].Mailboxes {
-		emptyIn, grows, isStuck := n.progress(m)
-		messages := several(m.Messages, "message", "messages") + " in its mailbox"
-		text := Module(m.Name) + " on " + where + " has " + messages
-		why, fix, cause := explain(m)
-		isBad := isStuck && (m.Messages >= longMailbox || m.isDeadlocked())
-		isWarning := m.Messages >= longMailbox || isStuck && m.mayBeStuck()
-		if i := slices.IndexFunc(blockages, func(b blockage) bool { return b.target() == m.Name && n.queuedAt(&b) != nil }); i >= 0 {
-			b := blockages[i]
-			isBacklog := m.Messages >= backlog && emptyIn == 0
-			callersGiveUp := grows && m.Messages >= b.Count+b.Unseen+backlog // callers that time out leave their requests in the mailbox
-			isBad = isBad || b.level == Bad || isBacklog && (!b.served || callersGiveUp)
-			isWarning = isWarning || b.level == Warn || isBacklog
-			text = b.atLeast("At least ") + several(b.Count, "caller is", "callers are") + " waiting for " + Module(m.Name) + " on " + where +
-				", which has " + messages
-			why += " The callers are waiting in " + Module(b.Place) + ". " + strings.TrimSpace(b.describe())
-		} else if emptyIn > 0 {
-			why = "The backlog is shrinking, and will be gone in about " + duration(emptyIn) + "."
-			fix = "Nothing needs to be done unless that is too late."
-		}
-		if !isBad && !isWarning || reported[badIf(isBad)+cause.Name] || reported[Bad+cause.Name] {
+	blockages := n.blockages()
+	reported := map[string]string{} // the level that was reported for each blocking process
+	for _, m := range n.latestSample().Mailboxes {
+		b := backlogged{Mailbox: m, progress: n.progress(m), callers: n.callersOf(m, blockages)}
+		level := b.level()
+		if level == "" {
 			continue
 		}
-		reported[badIf(isBad)+cause.Name] = true
-		p := Problem{
-			Kind:  KindMailbox,
-			about: withoutPID(m.Name),
-			Level: badIf(isBad),
-			Text:  text,
-			many:  "have processes that can't keep up with their messages",
-			Note:  count(m.Messages) + " queued",
-			Why:   why,
-			Stack: frames(cause.Stack),
-			Fix:   fix,
-			Run:   command("gonode top %s --sort messages", n.Name),
+		_, _, cause := explain(m)
+		if reported[cause.Name] == level || reported[cause.Name] == Bad {
+			continue
 		}
-		found = append(found, v.blame(p, v.serviceAwaitedBy(m)))
+		reported[cause.Name] = level
+		found = append(found, v.blame(v.mailboxProblem(n, &b), v.serviceAwaitedBy(m)))
 	}
 	return found
+}
+
+func (v *view) mailboxProblem(n *Node, b *backlogged) Problem {
+	process := Module(b.Name) + " on " + v.short[n.Name]
+	messages := several(b.Messages, "message", "messages") + " in its mailbox"
+	why, fix, cause := explain(b.Mailbox)
+	p := Problem{
+		Kind:  KindMailbox,
+		about: withoutPID(b.Name),
+		Level: b.level(),
+		Text:  process + " has " + messages,
+		many:  "have processes that can't keep up with their messages",
+		Note:  count(b.Messages) + " queued",
+		Why:   why,
+		Stack: frames(cause.Stack),
+		Fix:   fix,
+		Run:   command("gonode top %s --sort messages", n.Name),
+	}
+	switch {
+	case b.callers != nil:
+		callers := b.callers.atLeast("At least ") + several(b.callers.Count, "caller is", "callers are")
+		p.Text = callers + " waiting for " + process + ", which has " + messages
+		p.Why += " The callers are waiting in " + Module(b.callers.Place) + ". " + strings.TrimSpace(b.callers.describe())
+	case b.emptyIn > 0:
+		p.Why = "The backlog is shrinking, and will be gone in about " + duration(b.emptyIn) + "."
+		p.Fix = "Nothing needs to be done unless that is too late."
+	}
+	return p
 }
 
 func (m *Mailbox) isDeadlocked() bool {
@@ -182,26 +253,47 @@ func (m *Mailbox) isDeadlocked() bool {
 
 // explain describes what a process is doing, and returns the process that is ultimately blocking it.
 func explain(m Mailbox) (why, fix string, cause Mailbox) {
-	why, cause = Module(m.Name), m
-	for _, cause = range m.chain() {
-		why += " is waiting for a reply from " + Module(cause.Name)
-		if cause.Name == m.Name {
-			return why + ". This is a deadlock.", "Restart " + Module(m.Name) + ". Two processes must not call each other.", m
+	why = Module(m.Name)
+	cause = m
+	for _, called := range m.chain() {
+		why += " is waiting for a reply from " + Module(called.Name)
+		if called.Name == m.Name {
+			fix = "Restart " + Module(m.Name) + ". Two processes must not call each other."
+			return why + ". This is a deadlock.", fix, m
 		}
 		why += ", which"
+		cause = called
 	}
-	does, fix := "is busy with one message", "Check its code to see why that takes so long."
-	switch waits := cause.waitsIn(); {
-	case waits != nil:
-		does, fix = waits.does, waits.fix
-	case cause.Name != m.Name && len(cause.Stack) == 0: // no stack: the process is remote, is hibernating, or has just exited
-		does, fix = "hasn't replied", "Check "+Module(cause.Name)+"."
-	case cause.Name != m.Name && cause.Waits && cause.isInFunction("gen_server:loop", "gen_statem:loop"):
-		does, fix = "has received the request but hasn't replied, as an exhausted pool would", "Find out what "+Module(cause.Name)+" is waiting for."
-	case len(cause.Stack) == 0 || cause.isInFunction("gen_server:loop", "gen_statem:loop", "gen_event:fetch_msg"):
-		does, fix = "is receiving messages faster than it can handle them", "Send it fewer messages, or spread its work over several processes."
-	case cause.Waits:
-		does, fix = "is waiting for a specific message and ignoring all others", "Check its code to see what it is waiting for."
+	isCallee := cause.Name != m.Name
+	a := cause.activity(isCallee)
+	return why + " " + a.does + ".", a.fix, cause
+}
+
+// activity returns what a process is doing. isCallee means that another process is waiting for its reply.
+func (m *Mailbox) activity(isCallee bool) activity {
+	if known := m.waitsIn(); known != nil {
+		return *known
 	}
-	return why + " " + does + ".", fix, cause
+	hasStack := len(m.Stack) > 0 // a process has none if it is remote, is hibernating, or has just exited
+	isInServerLoop := m.isInFunction("gen_server:loop", "gen_statem:loop")
+	switch {
+	case isCallee && !hasStack:
+		return activity{does: "hasn't replied", fix: "Check " + Module(m.Name) + "."}
+	case isCallee && m.Waits && isInServerLoop:
+		return activity{
+			does: "has received the request but hasn't replied, as an exhausted pool would",
+			fix:  "Find out what " + Module(m.Name) + " is waiting for.",
+		}
+	case !hasStack, isInServerLoop, m.isInFunction("gen_event:fetch_msg"):
+		return activity{
+			does: "is receiving messages faster than it can handle them",
+			fix:  "Send it fewer messages, or spread its work over several processes.",
+		}
+	case m.Waits:
+		return activity{
+			does: "is waiting for a specific message and ignoring all others",
+			fix:  "Check its code to see what it is waiting for.",
+		}
+	}
+	return activity{does: "is busy with one message", fix: "Check its code to see why that takes so long."}
 }

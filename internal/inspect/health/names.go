@@ -10,36 +10,41 @@ import (
 // Names maps each node name to its shortest distinguishing form: the part before the @, the host, or both. Domains are
 // omitted if the host names are unique without them.
 func Names(full []string) map[string]string {
-	alive, hosts := map[string]int{}, map[string]int{}
-	hostOf := map[string]string{} // maps each host name without its domain to the full host name
-	isAmbiguous := false
+	alives := map[string]int{} // how often each part before the @ occurs
+	hosts := map[string]bool{}
 	for _, name := range full {
-		a, host := parts(name)
-		alive[a]++
-		hosts[host]++
-		before, known := hostOf[withoutDomain(host)]
-		isAmbiguous = isAmbiguous || known && before != host
-		hostOf[withoutDomain(host)] = host
+		alive, host := parts(name)
+		alives[alive]++
+		hosts[host] = true
 	}
-	host := func(h string) string {
-		if isAmbiguous {
-			return h
-		}
-		return withoutDomain(h)
-	}
+	differOnlyInHost := len(alives) == 1 && len(hosts) == len(full)
+	keepDomains := needDomains(hosts)
+
 	short := make(map[string]string, len(full))
 	for _, name := range full {
-		a, h := parts(name)
+		alive, host := parts(name)
+		if !keepDomains {
+			host = withoutDomain(host)
+		}
 		switch {
-		case alive[a] == 1:
-			short[name] = a
-		case len(alive) == 1 && len(hosts) == len(full):
-			short[name] = host(h)
+		case alives[alive] == 1:
+			short[name] = alive
+		case differOnlyInHost:
+			short[name] = host
 		default:
-			short[name] = a + "@" + host(h)
+			short[name] = alive + "@" + host
 		}
 	}
 	return short
+}
+
+// needDomains reports whether two of the hosts differ only in their domains.
+func needDomains(hosts map[string]bool) bool {
+	labels := map[string]bool{}
+	for host := range hosts {
+		labels[withoutDomain(host)] = true
+	}
+	return len(labels) < len(hosts)
 }
 
 func parts(name string) (alive, host string) {

@@ -73,7 +73,8 @@ func (n *Node) restartsWithin(d time.Duration) []Restarts {
 
 // restarts finds processes that keep crashing. It lists supervisors that give up only if it finds no crashing worker.
 func restarts(v *view, n *Node) []Problem {
-	all, lately := n.restartsWithin(restartsTime), n.restartsWithin(time.Minute)
+	all := n.restartsWithin(restartsTime)
+	lately := n.restartsWithin(time.Minute)
 	if slices.ContainsFunc(all, func(r Restarts) bool { return r.Reason != gaveUp }) {
 		all = slices.DeleteFunc(all, func(r Restarts) bool { return r.Reason == gaveUp })
 	}

@@ -1,10 +1,7 @@
 package health
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 )
 
@@ -27,9 +24,7 @@ func ticks(v *view) []Problem {
 	if len(times) < 2 {
 		return nil
 	}
-	order := slices.SortedFunc(maps.Keys(times), func(a, b int64) int {
-		return cmp.Or(cmp.Compare(len(times[a]), len(times[b])), cmp.Compare(a, b))
-	})
+	order := rarestFirst(times)
 	var parts []string
 	for _, seconds := range order {
 		parts = append(parts, fmt.Sprintf("%ds on %s", seconds, list(v.shorts(times[seconds]))))

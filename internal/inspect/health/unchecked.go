@@ -12,7 +12,8 @@ func unchecked(v *view, n *Node) []Problem {
 	var areas, reasons []string
 	for _, r := range v.rules {
 		if o := n.outcome(r.needs); o.State >= Partial && r.covers(n) {
-			areas, reasons = append(areas, r.area), append(reasons, sentence(o.Reason))
+			areas = append(areas, r.area)
+			reasons = append(reasons, sentence(o.Reason))
 		}
 	}
 	if areas == nil {

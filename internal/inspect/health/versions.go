@@ -33,38 +33,57 @@ func versions(v *view) []Problem {
 // started last, because the others are probably its dependencies.
 func (v *view) differ(nodes []*Node) (Problem, bool) {
 	for _, application := range append(applications(nodes), "Erlang/OTP") {
-		by, hasLasted := map[string][]string{}, map[string]bool{}
-		for _, n := range nodes {
-			if version := version(n, application); version != "" {
-				by[version] = append(by[version], n.Name)
-				hasLasted[version] = hasLasted[version] || n.Age() >= deployTime
-			}
+		if nodesOf := lastingVersions(nodes, application); len(nodesOf) > 1 {
+			return v.versionsProblem(application, nodesOf), true
 		}
-		maps.DeleteFunc(by, func(version string, _ []string) bool { return !hasLasted[version] })
-		if len(by) < 2 {
-			continue
-		}
-		order := slices.SortedFunc(maps.Keys(by), func(a, b string) int {
-			return cmp.Or(cmp.Compare(len(by[a]), len(by[b])), cmp.Compare(a, b))
-		})
-		rare, usual := order[0], order[len(order)-1]
-		names := v.shorts(by[rare])
-		verb := plural(int64(len(names)), "runs", "run")
-		others := count(int64(len(by[usual]))) + " other nodes run"
-		if len(by[usual]) == 1 {
-			others = v.short[by[usual][0]] + " runs"
-		}
-		return Problem{
-			Kind:  KindVersions,
-			Level: Warn,
-			Nodes: by[rare],
-			Text:  fmt.Sprintf("%s %s %s %s, but %s %s", list(names), verb, application, rare, others, usual),
-			Note:  rare,
-			Why:   "A deployment is taking a long time, or has stopped halfway.",
-			Fix:   "Finish the deployment.",
-		}, true
 	}
 	return Problem{}, false
+}
+
+// lastingVersions returns the names of the nodes that run each version of an application. It leaves out the versions that
+// no node has run for long enough.
+func lastingVersions(nodes []*Node, application string) map[string][]string {
+	nodesOf := map[string][]string{}
+	hasLasted := map[string]bool{}
+	for _, n := range nodes {
+		version := version(n, application)
+		if version == "" {
+			continue
+		}
+		nodesOf[version] = append(nodesOf[version], n.Name)
+		if n.Age() >= deployTime {
+			hasLasted[version] = true
+		}
+	}
+	maps.DeleteFunc(nodesOf, func(version string, _ []string) bool { return !hasLasted[version] })
+	return nodesOf
+}
+
+func (v *view) versionsProblem(application string, nodesOf map[string][]string) Problem {
+	order := rarestFirst(nodesOf)
+	rare, usual := order[0], order[len(order)-1]
+	names := v.shorts(nodesOf[rare])
+	verb := plural(int64(len(names)), "runs", "run")
+	others := count(int64(len(nodesOf[usual]))) + " other nodes run"
+	if len(nodesOf[usual]) == 1 {
+		others = v.short[nodesOf[usual][0]] + " runs"
+	}
+	return Problem{
+		Kind:  KindVersions,
+		Level: Warn,
+		Nodes: nodesOf[rare],
+		Text:  fmt.Sprintf("%s %s %s %s, but %s %s", list(names), verb, application, rare, others, usual),
+		Note:  rare,
+		Why:   "A deployment is taking a long time, or has stopped halfway.",
+		Fix:   "Finish the deployment.",
+	}
+}
+
+// rarestFirst returns the values that nodes have, sorted by the number of nodes that have each.
+func rarestFirst[V cmp.Ordered](nodesOf map[V][]string) []V {
+	return slices.SortedFunc(maps.Keys(nodesOf), func(a, b V) int {
+		return cmp.Or(cmp.Compare(len(nodesOf[a]), len(nodesOf[b])), cmp.Compare(a, b))
+	})
 }
 
 // applications returns the applications of all nodes, most recently started first. It omits the standard applications of OTP

@@ -65,16 +65,22 @@ type Link struct {
 
 // target returns the process or address that the whole group is waiting for, or "" if there is none.
 func (c *WaitingGroup) target() string {
-	if len(c.Calls) > 0 {
+	if c.isQueue() {
 		return c.Calls[0].Name
 	}
 	return c.Peer
 }
 
+// hasTarget reports whether the whole group is waiting for the same process or address.
+func (c *WaitingGroup) hasTarget() bool { return c.target() != "" }
+
+// isQueue reports whether the whole group is calling the same process.
+func (c *WaitingGroup) isQueue() bool { return len(c.Calls) > 0 }
+
 // size returns the number to compare when checking for growth. If callers fill most of a capped sample, their Count can't
 // grow any more, so the unseen processes are included.
 func (c *WaitingGroup) size() int64 {
-	if len(c.Calls) > 0 && c.Count > MaxSampled/2 {
+	if c.isQueue() && c.Count > MaxSampled/2 {
 		return c.Count + c.Unseen
 	}
 	return c.Count
@@ -94,12 +100,16 @@ func (s *Sample) merged() map[string]WaitingGroup {
 	all := map[string]WaitingGroup{}
 	for _, c := range s.Groups {
 		key := cmp.Or(c.target(), c.Place)
-		if sum, known := all[key]; known {
-			sum.Count, sum.Stayed, sum.New = sum.Count+c.Count, sum.Stayed+c.Stayed, sum.New+c.New
-			sum.Unseen = max(sum.Unseen, c.Unseen)
-			c = sum
+		sum, known := all[key]
+		if !known {
+			all[key] = c
+			continue
 		}
-		all[key] = c
+		sum.Count += c.Count
+		sum.Stayed += c.Stayed
+		sum.New += c.New
+		sum.Unseen = max(sum.Unseen, c.Unseen)
+		all[key] = sum
 	}
 	return all
 }
@@ -107,7 +117,8 @@ func (s *Sample) merged() map[string]WaitingGroup {
 // blocked returns the number of processes that have waited for another process or a server during the whole sample.
 func (s *Sample) blocked() (sum int64) {
 	for _, c := range s.Groups {
-		if len(c.Calls) > 0 || c.Peer != "" && c.Count > 1 {
+		sharesServer := c.Peer != "" && c.Count > 1
+		if c.isQueue() || sharesServer {
 			sum += c.Stayed
 		}
 	}
@@ -117,17 +128,153 @@ func (s *Sample) blocked() (sum int64) {
 // isSuspicious reports whether a sample shows something that may be a problem if it lasts.
 func (s *Sample) isSuspicious() bool {
 	for _, c := range s.merged() {
-		if c.target() != "" && c.Count >= fewCallers && c.Stayed > 0 || c.Count >= someStuck || c.isInFile() {
+		if c.isSuspicious() {
 			return true
 		}
 	}
-	return len(s.Links) > 0 || slices.ContainsFunc(s.Mailboxes, func(m Mailbox) bool { return m.Messages >= backlog || m.mayBeStuck() })
+	for _, m := range s.Mailboxes {
+		if m.Messages >= backlog || m.mayBeStuck() {
+			return true
+		}
+	}
+	return len(s.Links) > 0
+}
+
+func (c *WaitingGroup) isSuspicious() bool {
+	if c.Count >= someStuck || c.isInFile() {
+		return true
+	}
+	return c.hasTarget() && c.Count >= fewCallers && c.Stayed > 0
 }
 
 // SuspectsWaiting reports whether the latest sample shows a possible problem that further samples must confirm.
 func (n *Node) SuspectsWaiting() bool {
-	last, isOld := recent(n.Samples, 1), recent(n.Samples, Confirmations)
-	return last != nil && last[0].isSuspicious() && (isOld == nil || !isOld[0].isSuspicious())
+	if len(n.Samples) == 0 || !n.latestSample().isSuspicious() {
+		return false
+	}
+	samples := recent(n.Samples, Confirmations)
+	isConfirmed := samples != nil && samples[0].isSuspicious()
+	return !isConfirmed
+}
+
+// latestSample returns the latest sample. The node must have one.
+func (n *Node) latestSample() *Sample { return &n.Samples[len(n.Samples)-1] }
+
+// sightings holds the same group in the latest samples that contain it, oldest first.
+type sightings [Confirmations]WaitingGroup
+
+// lastingGroups returns the groups that have been seen often enough to be judged, by their keys in Sample.merged.
+func (n *Node) lastingGroups() map[string]sightings {
+	// A group may briefly disappear when a pool rejects all its callers at once. So look at two extra samples, and accept a
+	// group that is missing from the latest one.
+	samples := n.Samples[max(0, len(n.Samples)-Confirmations-2):]
+	seen := map[string][]WaitingGroup{}
+	isCurrent := map[string]bool{}
+	for i, s := range samples {
+		for key, c := range s.merged() {
+			seen[key] = append(seen[key], c)
+			isCurrent[key] = i >= len(samples)-2
+		}
+	}
+	lasting := map[string]sightings{}
+	for key, groups := range seen {
+		if isCurrent[key] && len(groups) >= Confirmations {
+			lasting[key] = sightings(recent(groups, Confirmations))
+		}
+	}
+	return lasting
+}
+
+func (s *sightings) first() *WaitingGroup { return &s[0] }
+func (s *sightings) last() *WaitingGroup  { return &s[len(s)-1] }
+
+// total adds up the counts of all sightings.
+func (s *sightings) total() (sum WaitingGroup) {
+	for _, c := range s {
+		sum.Count += c.Count
+		sum.Stayed += c.Stayed
+		sum.New += c.New
+		sum.Unseen += c.Unseen
+	}
+	return sum
+}
+
+// wait returns the average waiting time, or 0 if no process has left the group.
+func (s *sightings) wait() time.Duration {
+	total := s.total()
+	left := total.Count - total.Stayed
+	if left <= 0 {
+		return 0
+	}
+	return Hold * time.Duration(total.Count) / time.Duration(left) // Little's law
+}
+
+// isSlow reports whether the processes wait for too long.
+func (s *sightings) isSlow() bool {
+	wait := s.wait()
+	if wait == 0 || wait >= hangTime {
+		return true
+	}
+	if !s.last().isQueue() {
+		return false
+	}
+	return wait >= queueTime || slices.ContainsFunc(s[:], mostStay)
+}
+
+// grows reports whether the group was larger in each sample than in the one before.
+func (s *sightings) grows() bool {
+	for i := 1; i < len(s); i++ {
+		if s[i].size() <= s[i-1].size() {
+			return false
+		}
+	}
+	return true
+}
+
+// pilesUp reports whether the group is growing quickly. A pile-up levels off once requests time out as fast as they arrive,
+// so it still counts until the group is smaller than resolvedAt, which is 0 if there was no pile-up.
+func (s *sightings) pilesUp(resolvedAt int64) bool {
+	growth := s.last().size() - s.first().size()
+	minGrowth := max(pileUp, pileUp*s.first().size()/MaxSampled) // large groups fluctuate more
+	if s.grows() && growth >= minGrowth {
+		return true
+	}
+	return resolvedAt > 0 && s.last().Count >= resolvedAt && s.isSlow()
+}
+
+// isServed reports whether the processes are callers, and some of them have left the queue.
+func (s *sightings) isServed() bool { return s.last().isQueue() && s.wait() > 0 }
+
+// hasNewCallers reports whether the group is a queue that new processes keep joining, unlike a pool of idle workers.
+func (s *sightings) hasNewCallers() bool {
+	total := s.total()
+	return s.last().isQueue() && total.Count >= Confirmations*fewCallers && total.New > 0
+}
+
+// level rates a group that makes little progress. It returns "" if the group alone isn't a problem.
+//
+// Busy job queues and idle workers also form groups, but those keep a constant size. In an outage, the group grows, because
+// requests keep arriving while few complete. A group that never grew is therefore rated Bad only if it is large and isn't
+// being served. Callers that time out look like callers that are served; errorsRule reports the errors that they log.
+func (s *sightings) level(pilesUp bool) string {
+	last := s.last()
+	if !last.hasTarget() {
+		if pilesUp {
+			return badIf(!last.mayBeIdle())
+		}
+		return ""
+	}
+	switch {
+	case pilesUp:
+		return Bad
+	case last.Count >= manyStuck:
+		return badIf(!s.isServed())
+	case s.hasNewCallers():
+		return badIf(s.grows() && !s.isServed())
+	case last.Count >= someStuck:
+		return Warn
+	}
+	return ""
 }
 
 // A blockage is a WaitingGroup that has made little progress in several recent samples.
@@ -143,52 +290,24 @@ type blockage struct {
 }
 
 // blockages returns the node's blockages, the largest first.
-//
-// Busy job queues and idle workers also form groups, but those keep a constant size. In an outage, the group grows, because
-// requests keep arriving while few complete. A group that never grew is therefore rated Bad only if it is large and isn't
-// being served. Callers that time out look like callers that are served; errorsRule reports the errors that they log.
 func (n *Node) blockages() (all []blockage) {
-	// Include two extra samples, because a group may briefly disappear when a pool rejects all its callers at once.
-	samples := n.Samples[max(0, len(n.Samples)-Confirmations-2):]
-	seen, isCurrent := map[string][]WaitingGroup{}, map[string]bool{}
-	for i, s := range samples {
-		for key, c := range s.merged() {
-			seen[key], isCurrent[key] = append(seen[key], c), i >= len(samples)-2
+	for key, seen := range n.lastingGroups() {
+		b := blockage{
+			WaitingGroup: *seen.last(),
+			wait:         seen.wait(),
+			before:       seen.first().Count,
+			served:       seen.isServed(),
+			isCapped:     seen.total().Unseen > 0,
 		}
-	}
-	for key, groups := range seen {
-		if groups = recent(groups, Confirmations); groups == nil || !isCurrent[key] {
-			continue
+		pilesUp := seen.pilesUp(n.PiledUp[key])
+		if !seen.isSlow() {
+			// Processes that move quickly are only a problem if more and more of them are retrying.
+			if !pilesUp || !b.mayBeRetrying() {
+				continue
+			}
+			b.retries = true
 		}
-		first, second, last := groups[0], groups[1], groups[2]
-		b := blockage{WaitingGroup: last, before: first.Count, isCapped: first.Unseen+second.Unseen+last.Unseen > 0}
-		total := first.Count + second.Count + last.Count
-		if left := total - first.Stayed - second.Stayed - last.Stayed; left > 0 {
-			b.wait = Hold * time.Duration(total) / time.Duration(left) // Little's law
-		}
-		isQueue := len(last.Calls) > 0
-		isSlow := b.wait == 0 || b.wait >= hangTime || isQueue && (b.wait >= queueTime || slices.ContainsFunc(groups, mostStay))
-		grows := first.size() < second.size() && second.size() < last.size()
-		pilesUp := grows && last.size()-first.size() >= max(pileUp, pileUp*first.size()/MaxSampled) // large groups fluctuate more
-		// A pile-up levels off once requests time out as fast as they arrive. It still counts until the group shrinks.
-		pilesUp = pilesUp || isSlow && n.PiledUp[key] > 0 && last.Count >= n.PiledUp[key]
-		if b.retries = !isSlow && pilesUp && last.target() == "" && !last.mayBeIdle(); !isSlow && !b.retries {
-			continue
-		}
-		b.served = isQueue && b.wait > 0
-		switch {
-		case last.target() == "" && pilesUp:
-			b.level = badIf(!last.mayBeIdle())
-		case last.target() == "":
-		case pilesUp:
-			b.level = Bad
-		case last.Count >= manyStuck:
-			b.level = badIf(!b.served)
-		case isQueue && total >= Confirmations*fewCallers && first.New+second.New+last.New > 0:
-			b.level = badIf(grows && !b.served)
-		case last.Count >= someStuck:
-			b.level = Warn
-		}
+		b.level = seen.level(pilesUp)
 		all = append(all, b)
 	}
 	slices.SortFunc(all, func(a, b blockage) int {
@@ -203,7 +322,7 @@ func (n *Node) blockages() (all []blockage) {
 func (n *Node) RememberPileUps() {
 	limits := map[string]int64{}
 	for _, b := range n.blockages() {
-		if b.level == Bad && b.target() == "" {
+		if b.level == Bad && !b.hasTarget() {
 			limits[b.Place] = cmp.Or(n.PiledUp[b.Place], (b.before+b.Count)/2)
 		}
 	}
@@ -223,6 +342,9 @@ func (c *WaitingGroup) mayBeIdle() bool {
 	return !c.Library
 }
 
+// mayBeRetrying reports whether the processes may be polling for something, such as a lock.
+func (c *WaitingGroup) mayBeRetrying() bool { return !c.hasTarget() && !c.mayBeIdle() }
+
 // describe returns a sentence for Problem.Why that says how long the processes wait.
 func (b *blockage) describe() string {
 	switch {
@@ -238,30 +360,40 @@ func (b *blockage) describe() string {
 // mailboxesRule reports them instead.
 func waiting(v *view, n *Node) (found []Problem) {
 	for _, b := range n.blockages() {
-		if b.level == "" || b.isInFile() || n.queuedAt(&b) != nil {
+		if b.level == "" || b.isInFile() || n.isQueuedInMailbox(&b) {
 			continue
 		}
-		p := Problem{
-			Kind:  KindWaiting,
-			about: cmp.Or(withoutPID(b.target()), b.Place),
-			Level: b.level,
-			Text:  b.atLeast("At least ") + fmt.Sprintf("%s processes on %s are waiting in %s", count(b.Count), v.short[n.Name], Module(b.Place)),
-			many:  "have many processes waiting in " + Module(b.Place),
-			Note:  b.atLeast("at least ") + count(b.Count) + " waiting",
-			Stack: frames(b.Stack),
-		}
-		b.Name, b.Waits = "Each process", true
-		p.Why, p.Fix, _ = explain(b.Mailbox)
-		p.Why = b.describe() + p.Why
-		if b.retries {
-			p.Why, p.Fix = "They keep retrying, as if for a lock, and their number is growing.", "Find out which process holds the resource that they are waiting for."
-		}
-		if b.target() != "" {
-			p.Text += " for " + Module(b.target())
-		}
-		found = append(found, v.blame(p, v.serviceAwaitedBy(b.Mailbox)))
+		found = append(found, v.blame(v.waitingProblem(n, &b), v.serviceAwaitedBy(b.Mailbox)))
 	}
 	return found
+}
+
+func (v *view) waitingProblem(n *Node, b *blockage) Problem {
+	place := Module(b.Place)
+	p := Problem{
+		Kind:  KindWaiting,
+		about: cmp.Or(withoutPID(b.target()), b.Place),
+		Level: b.level,
+		Text:  b.atLeast("At least ") + fmt.Sprintf("%s processes on %s are waiting in %s", count(b.Count), v.short[n.Name], place),
+		many:  "have many processes waiting in " + place,
+		Note:  b.atLeast("at least ") + count(b.Count) + " waiting",
+		Stack: frames(b.Stack),
+	}
+	if b.hasTarget() {
+		p.Text += " for " + Module(b.target())
+	}
+	if b.retries {
+		p.Why = "They keep retrying, as if for a lock, and their number is growing."
+		p.Fix = "Find out which process holds the resource that they are waiting for."
+		return p
+	}
+	typical := b.Mailbox
+	typical.Name = "Each process"
+	typical.Waits = true
+	why, fix, _ := explain(typical)
+	p.Why = b.describe() + why
+	p.Fix = fix
+	return p
 }
 
 // isInFile reports whether the process is in a file operation.
@@ -279,7 +411,11 @@ func (n *Node) FilesBlocked() bool {
 // indefinitely, so opens and reads only count if they occupy all dirty I/O schedulers.
 func slowDisk(v *view, n *Node) []Problem {
 	for _, b := range n.blockages() {
-		if !b.isInFile() || !n.FilesBlocked() && b.isInFunction("prim_file:open", "prim_file:read") {
+		if !b.isInFile() {
+			continue
+		}
+		mayBePipe := b.isInFunction("prim_file:open", "prim_file:read")
+		if mayBePipe && !n.FilesBlocked() {
 			continue
 		}
 		p := Problem{
