@@ -12,14 +12,14 @@ import (
 
 // eachCall calls f for each service and function that has call statistics, sorted by kind and name.
 func eachCall(st node.Stats, f func(kind node.CallKind, name string, calls node.CallStats)) {
-	for _, group := range []struct {
-		kind  node.CallKind
-		stats map[string]node.CallStats
-	}{{node.KindService, st.Services}, {node.KindFunction, st.Functions}, {node.KindOutgoing, st.Outgoing}} {
-		for _, name := range slices.Sorted(maps.Keys(group.stats)) {
-			f(group.kind, name, group.stats[name])
+	each := func(kind node.CallKind, byName map[string]node.CallStats) {
+		for _, name := range slices.Sorted(maps.Keys(byName)) {
+			f(kind, name, byName[name])
 		}
 	}
+	each(node.KindService, st.Services)
+	each(node.KindFunction, st.Functions)
+	each(node.KindOutgoing, st.Outgoing)
 }
 
 // calls returns the call statistics for the /members response.

@@ -87,11 +87,7 @@ func (s *Server) subscriptionOptions(r *http.Request) (opts []events.Option, res
 	case "recent":
 		return append(opts, events.Recent()), false, nil
 	}
-	creation, number, ok := strings.Cut(id, "-")
-	if !ok { // a bare sequence number, as in since=17
-		creation, number = s.creation(), id
-	}
-	seq, err := strconv.ParseUint(number, 10, 64)
+	creation, seq, err := s.parseEventID(id)
 	if err != nil {
 		return nil, false, errors.New("invalid since or Last-Event-ID: want the id of an event, or recent")
 	}
@@ -99,6 +95,17 @@ func (s *Server) subscriptionOptions(r *http.Request) (opts []events.Option, res
 		opts = append(opts, events.Since(seq))
 	}
 	return opts, true, nil
+}
+
+// parseEventID splits an event ID. A bare sequence number, as in since=17, refers to the node's current creation.
+func (s *Server) parseEventID(id string) (creation string, seq uint64, err error) {
+	creation, number, found := strings.Cut(id, "-")
+	if !found {
+		creation = s.creation()
+		number = id
+	}
+	seq, err = strconv.ParseUint(number, 10, 64)
+	return creation, seq, err
 }
 
 func (s *Server) creation() string { return strconv.FormatUint(uint64(s.node.Creation()), 16) }
@@ -139,19 +146,30 @@ func (st *stream) follow(ctx context.Context, sub *events.Subscription) {
 // event writes ev if the client selected it.
 func (st *stream) event(ev events.Event) error {
 	e := eventjson.New("", ev)
-	id := fmt.Sprintf("id: %s-%d\n", st.server.creation(), *e.Seq)
-	if e.Name == eventjson.Skipped || e.Initial != nil && *e.Initial {
-		id = "" // send no ID: later events may have lower sequence numbers, so a client can't resume from this one
-	} else {
+	id := ""
+	if isResumable(e) {
+		id = fmt.Sprintf("id: %s-%d\n", st.server.creation(), *e.Seq)
 		st.id = id
 	}
-	if slices.Contains(eventjson.Selectable(), e.Name) && st.kinds != nil {
-		var ok bool
-		if e, ok = e.Select(func(name string) bool { return slices.Contains(st.kinds, name) }); !ok {
-			return nil
-		}
+	e, isSelected := st.selects(e)
+	if !isSelected {
+		return nil
 	}
 	return st.write(id + frame(e))
+}
+
+// isResumable reports whether a client can resume after e. It can't if later events may have lower sequence numbers.
+func isResumable(e eventjson.Event) bool {
+	isInitial := e.Initial != nil && *e.Initial
+	return !isInitial && e.Name != eventjson.Skipped
+}
+
+// selects reports whether the client has selected e, and returns the event that it receives.
+func (st *stream) selects(e eventjson.Event) (eventjson.Event, bool) {
+	if st.kinds == nil || !slices.Contains(eventjson.Selectable(), e.Name) {
+		return e, true
+	}
+	return e.Select(func(name string) bool { return slices.Contains(st.kinds, name) })
 }
 
 // frame encodes e as a server-sent event, without the ID.

@@ -15,12 +15,13 @@ import (
 // listen listens on spec, which has the format of Config.Listen.
 func listen(spec string, logger *slog.Logger) (net.Listener, error) {
 	network, addr, err := parseAddress(spec)
+	if err != nil {
+		return nil, fmt.Errorf("listen for HTTP on %q: %w", spec, err)
+	}
 	var ln net.Listener
-	switch {
-	case err != nil:
-	case network == "unix":
+	if network == "unix" {
 		ln, err = web.ListenUnix(addr)
-	default:
+	} else {
 		ln, err = net.Listen(network, addr)
 	}
 	if err != nil {

@@ -28,7 +28,8 @@ func (s *Server) members() Members {
 		Calls: s.calls(),
 	}
 	if err := s.ready(); err != nil {
-		result.Ready, result.Missing = false, err.Error()
+		result.Ready = false
+		result.Missing = err.Error()
 	}
 	for _, source := range s.node.Discovery().Sources() {
 		if source.Form == nil {
@@ -39,6 +40,21 @@ func (s *Server) members() Members {
 			result.Partitions = append(result.Partitions, *source.Form.Partition)
 		}
 	}
+	self := Member{
+		Node:     s.node.Name(),
+		Status:   "up",
+		Kind:     KindSelf,
+		Address:  s.node.Addr().String(),
+		Sources:  []string{},
+		Creation: s.node.Creation(),
+		Since:    dashboard.Timestamp(s.metrics.created),
+	}
+	result.Members = append([]Member{self}, s.otherMembers()...)
+	return result
+}
+
+// otherMembers returns the nodes that are up or that a topology lists, sorted by name.
+func (s *Server) otherMembers() []Member {
 	byName := map[string]*Member{}
 	for _, p := range s.node.Nodes() {
 		byName[p.Name] = s.connectedMember(p)
@@ -55,23 +71,26 @@ func (s *Server) members() Members {
 		}
 		m.Origin = w.Wants[0].Origin
 	}
+	var all []Member
 	for _, m := range byName {
-		result.Members = append(result.Members, *m)
+		all = append(all, *m)
 	}
-	slices.SortFunc(result.Members, func(a, b Member) int { return cmp.Compare(a.Node, b.Node) })
-	self := Member{
-		Node: s.node.Name(), Status: "up", Kind: KindSelf, Address: s.node.Addr().String(), Sources: []string{},
-		Creation: s.node.Creation(), Since: dashboard.Timestamp(s.metrics.created),
-	}
-	result.Members = slices.Insert(result.Members, 0, self)
-	return result
+	slices.SortFunc(all, func(a, b Member) int { return cmp.Compare(a.Node, b.Node) })
+	return all
 }
 
 // connectedMember describes a node that is up.
 func (s *Server) connectedMember(p node.Peer) *Member {
 	m := &Member{
-		Node: p.Name, Status: "up", Kind: dashboard.Kind(p.Hidden), Address: p.Address, Since: dashboard.Timestamp(p.Since), Via: string(p.Via),
-		Sources: []string{}, Creation: p.Creation, ConnectionID: p.ConnectionID,
+		Node:         p.Name,
+		Status:       "up",
+		Kind:         dashboard.Kind(p.Hidden),
+		Address:      p.Address,
+		Since:        dashboard.Timestamp(p.Since),
+		Via:          string(p.Via),
+		Sources:      []string{},
+		Creation:     p.Creation,
+		ConnectionID: p.ConnectionID,
 	}
 	addPast(m, s.node.Past(p.Name))
 	if rtt := s.pinger.roundTrip(p); rtt > 0 {

@@ -69,8 +69,8 @@ func (m *metrics) Describe(chan<- *prometheus.Desc) {}
 // Collect implements prometheus.Collector.
 func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	n := m.server.node
-	version, creation := m.server.cfg.Version, strconv.FormatUint(uint64(n.Creation()), 10)
-	gauge(ch, "build_info", "Version of the program, in a label. The value is always 1.", 1, "version", version)
+	creation := strconv.FormatUint(uint64(n.Creation()), 10)
+	gauge(ch, "build_info", "Version of the program, in a label. The value is always 1.", 1, "version", m.server.cfg.Version)
 	gauge(ch, "node_info", "Name and creation of the node, in labels. The creation changes at each start.", 1,
 		"node", n.Name(), "creation", creation)
 	gauge(ch, "start_time_seconds", "Unix time at which the program started to collect metrics.", seconds(m.created))
@@ -88,14 +88,15 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 }
 
 func (m *metrics) collectConnections(ch chan<- prometheus.Metric, peers []node.Peer) {
-	counts := map[[2]string]int{}
-	for _, k := range []string{"visible", "hidden"} {
-		for _, v := range []engine.Via{engine.ViaPeer, engine.ViaApplication, engine.ViaDiscovery} {
-			counts[[2]string{k, string(v)}] = 0
+	type class struct{ kind, via string }
+	counts := map[class]int{}
+	for _, kind := range []string{"visible", "hidden"} {
+		for _, via := range []engine.Via{engine.ViaPeer, engine.ViaApplication, engine.ViaDiscovery} {
+			counts[class{kind, string(via)}] = 0
 		}
 	}
 	for _, p := range peers {
-		counts[[2]string{dashboard.Kind(p.Hidden), string(p.Via)}]++
+		counts[class{dashboard.Kind(p.Hidden), string(p.Via)}]++
 		peer := []string{"peer", p.Name}
 		gauge(ch, "connection_start_time_seconds", "Unix time at which the connection came up.", seconds(p.Since), peer...)
 		counter(ch, "connection_received_bytes_total", "Bytes received on the connection.", p.BytesIn, peer...)
@@ -111,10 +112,10 @@ func (m *metrics) collectConnections(ch chan<- prometheus.Metric, peers []node.P
 			gauge(ch, "connection_round_trip_seconds", "Latest round-trip time to the node.", rtt.Seconds(), peer...)
 		}
 	}
-	for labels, count := range counts {
+	for c, count := range counts {
 		gauge(ch, "connections",
 			"Connections to other nodes, by kind (visible, hidden) and by who opened them (discovery, application, peer).",
-			count, "kind", labels[0], "via", labels[1])
+			count, "kind", c.kind, "via", c.via)
 	}
 }
 

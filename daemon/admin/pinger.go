@@ -69,9 +69,16 @@ func (p *pinger) run(ctx context.Context) {
 			p.round(ctx, false)
 		case <-wake:
 			p.changed()
-			for _, more := sub.TryNext(); more; _, more = sub.TryNext() {
-			}
+			discardQueued(sub)
 			p.round(ctx, true)
+		}
+	}
+}
+
+func discardQueued(sub *events.Subscription) {
+	for {
+		if _, ok := sub.TryNext(); !ok {
+			return
 		}
 	}
 }

@@ -106,8 +106,14 @@ func New(n *node.Node, cfg Config) *Server {
 	cfg.PingInterval = cmp.Or(cfg.PingInterval, DefaultPingInterval)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	s := &Server{
-		node: n, cfg: cfg, conns: web.ConnLimiter{Max: maxConns}, streams: make(chan struct{}, maxStreams),
-		headerTime: headerTime, keepAlive: 15 * time.Second, streamTime: 10 * time.Second, streamBuffer: 1024,
+		node:         n,
+		cfg:          cfg,
+		conns:        web.ConnLimiter{Max: maxConns},
+		streams:      make(chan struct{}, maxStreams),
+		headerTime:   headerTime,
+		keepAlive:    15 * time.Second,
+		streamTime:   10 * time.Second,
+		streamBuffer: 1024,
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.metrics = newMetrics(s)
@@ -160,26 +166,13 @@ func (s *Server) start() error {
 		ConnContext:       web.ConnContext,
 		ConnState:         s.conns.ConnState,
 	}
-	var listeners []net.Listener
-	for _, spec := range s.cfg.Listen {
-		ln, err := listen(spec, s.cfg.Logger)
-		if err != nil {
-			for _, ln := range listeners {
-				ln.Close()
-			}
-			return err
-		}
-		listeners = append(listeners, ln)
-	}
-	if s.cfg.UserSocket != "" {
-		if ln, err := web.ListenUnix(s.cfg.UserSocket); err == nil {
-			listeners = append(listeners, ln)
-		} else {
-			s.cfg.Logger.Info("can't create the socket for local commands", "path", s.cfg.UserSocket, "error", err)
-		}
+	listeners, err := s.listenAll()
+	if err != nil {
+		return err
 	}
 	s.mu.Lock()
-	s.http, s.listeners = server, listeners
+	s.http = server
+	s.listeners = listeners
 	s.mu.Unlock()
 	for i, ln := range listeners {
 		ln = web.WithSpareFiles(ln, s.cfg.Logger)
@@ -199,6 +192,30 @@ func (s *Server) start() error {
 		s.running.Go(func() { s.survey.Run(s.ctx) })
 	}
 	return nil
+}
+
+// listenAll listens on Config.Listen, and then on Config.UserSocket.
+func (s *Server) listenAll() ([]net.Listener, error) {
+	var listeners []net.Listener
+	for _, spec := range s.cfg.Listen {
+		ln, err := listen(spec, s.cfg.Logger)
+		if err != nil {
+			for _, ln := range listeners {
+				ln.Close()
+			}
+			return nil, err
+		}
+		listeners = append(listeners, ln)
+	}
+	if s.cfg.UserSocket == "" {
+		return listeners, nil
+	}
+	ln, err := web.ListenUnix(s.cfg.UserSocket)
+	if err != nil {
+		s.cfg.Logger.Info("can't create the socket for local commands", "path", s.cfg.UserSocket, "error", err)
+		return listeners, nil
+	}
+	return append(listeners, ln), nil
 }
 
 // Addrs returns the addresses on which the Server listens, in the order of Config.Listen, followed by
@@ -257,8 +274,11 @@ func (s *Server) readyz(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (s *Server) ready() error {
-	if err := s.node.Ready(); err != nil || s.cfg.Ready == nil {
+	if err := s.node.Ready(); err != nil {
 		return err
+	}
+	if s.cfg.Ready == nil {
+		return nil
 	}
 	return s.cfg.Ready()
 }

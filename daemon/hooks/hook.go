@@ -94,16 +94,16 @@ func Parse(spec string) (Hook, error) {
 // Split splits text, which must begin with a list of events, into hook specifications. A new specification starts
 // wherever a comma or newline is followed by events and "=". Any other text belongs to the preceding command.
 func Split(text string) []string {
+	starts := hookStart.FindAllStringIndex(text, -1)
+	if len(starts) == 0 || strings.TrimSpace(text[:starts[0][0]]) != "" {
+		return []string{text}
+	}
 	var all []string
 	begin := 0
-	for i, m := range hookStart.FindAllStringIndex(text, -1) {
-		switch {
-		case i == 0 && strings.TrimSpace(text[:m[0]]) != "":
-			return []string{text}
-		case i > 0:
-			all = append(all, text[begin:m[0]])
-			begin = m[0] + 1
-		}
+	for _, start := range starts[1:] {
+		separator := start[0]
+		all = append(all, text[begin:separator])
+		begin = separator + 1
 	}
 	return append(all, text[begin:])
 }
@@ -133,7 +133,8 @@ func isFilter(text string) bool {
 	names := slices.DeleteFunc(eventjson.Selectable(), eventjson.IsProblem)
 	for _, item := range input.List(text) {
 		kind, _, _ := strings.Cut(item, ":")
-		if strings.Trim(kind, "abcdefghijklmnopqrstuvwxyz_*") != "" && nearest.Typo(kind, names) == "" {
+		isLowercase := strings.Trim(kind, "abcdefghijklmnopqrstuvwxyz_*") == ""
+		if !isLowercase && nearest.Typo(kind, names) == "" {
 			return false
 		}
 	}
@@ -142,35 +143,46 @@ func isFilter(text string) bool {
 
 // Check returns an error if h is invalid. It reads the secret file.
 func (h Hook) Check() error {
-	fail := func(err error) error { return fmt.Errorf("hook %s: %w", h.withDefaults().Name, err) }
-	switch {
-	case len(h.Command) == 0 && h.URL == "":
-		return fail(errors.New("neither a program nor a URL is set"))
-	case len(h.Command) > 0 && h.URL != "":
-		return fail(errors.New("both a program and a URL are set: use two hooks"))
-	case h.SecretFile != "" && h.URL == "":
-		return fail(errors.New("only webhooks can have a secret file"))
-	case h.Input != InputEvent && h.Input != InputMembers && h.Input != InputNone:
-		return fail(fmt.Errorf("unknown input %q: want members or none", string(h.Input)))
-	case h.Timeout < 0 || h.Concurrency < 0 || h.Queue < 0:
-		return fail(errors.New("timeout, concurrency and queue must not be negative"))
-	}
-	if err := h.Events.check(); err != nil {
-		return fail(err)
-	}
-	if h.URL == "" {
-		return nil
-	}
-	u, err := url.Parse(h.URL)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return fail(errors.New("invalid URL: want https://host/path"))
-	}
-	if h.SecretFile != "" {
-		if _, err := readSecret(h.SecretFile); err != nil {
-			return fail(err)
-		}
+	if err := h.check(); err != nil {
+		return fmt.Errorf("hook %s: %w", h.withDefaults().Name, err)
 	}
 	return nil
+}
+
+func (h Hook) check() error {
+	isProgram := len(h.Command) > 0
+	isWebhook := h.URL != ""
+	switch {
+	case !isProgram && !isWebhook:
+		return errors.New("neither a program nor a URL is set")
+	case isProgram && isWebhook:
+		return errors.New("both a program and a URL are set: use two hooks")
+	case isProgram && h.SecretFile != "":
+		return errors.New("only webhooks can have a secret file")
+	case !slices.Contains([]Input{InputEvent, InputMembers, InputNone}, h.Input):
+		return fmt.Errorf("unknown input %q: want members or none", string(h.Input))
+	case h.Timeout < 0 || h.Concurrency < 0 || h.Queue < 0:
+		return errors.New("timeout, concurrency and queue must not be negative")
+	}
+	if err := h.Events.check(); err != nil {
+		return err
+	}
+	if isWebhook && !isWebURL(h.URL) {
+		return errors.New("invalid URL: want https://host/path")
+	}
+	if h.SecretFile != "" {
+		_, err := readSecret(h.SecretFile)
+		return err
+	}
+	return nil
+}
+
+func isWebURL(text string) bool {
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" {
+		return false
+	}
+	return u.Scheme == "http" || u.Scheme == "https"
 }
 
 // withDefaults returns h with defaults in place of zero values.
@@ -182,8 +194,10 @@ func (h Hook) withDefaults() Hook {
 		h.Name = cmp.Or(h.Name, u.Host) // only the host, because the path may contain a secret
 	}
 	h.Name = cmp.Or(h.Name, "unnamed")
-	h.Timeout, h.Concurrency = cmp.Or(h.Timeout, DefaultTimeout), cmp.Or(h.Concurrency, 1)
-	h.Queue, h.Retries = cmp.Or(h.Queue, DefaultQueue), cmp.Or(h.Retries, DefaultRetries)
+	h.Timeout = cmp.Or(h.Timeout, DefaultTimeout)
+	h.Concurrency = cmp.Or(h.Concurrency, 1)
+	h.Queue = cmp.Or(h.Queue, DefaultQueue)
+	h.Retries = cmp.Or(h.Retries, DefaultRetries)
 	return h
 }
 
@@ -220,13 +234,24 @@ func (f Filter) match(ev eventjson.Event) (eventjson.Event, bool) {
 	if len(f) == 0 {
 		return ev, eventjson.IsNode(ev.Name)
 	}
-	return ev.Select(func(name string) bool {
-		return slices.ContainsFunc(f, func(item string) bool {
-			want, pattern, hasPattern := strings.Cut(item, ":")
-			ok, _ := path.Match(pattern, ev.Node)
-			return (want == "*" || want == name) && (!hasPattern || ok)
-		})
-	})
+	return ev.Select(func(name string) bool { return f.selects(name, ev.Node) })
+}
+
+// selects reports whether f selects the events with the given name that are about node.
+func (f Filter) selects(name, node string) bool {
+	for _, item := range f {
+		kind, pattern, hasPattern := strings.Cut(item, ":")
+		if kind != "*" && kind != name {
+			continue
+		}
+		if !hasPattern {
+			return true
+		}
+		if matches, _ := path.Match(pattern, node); matches {
+			return true
+		}
+	}
+	return false
 }
 
 // NeedsHealthChecks reports whether f names events about problems, which occur only while the health checks run.

@@ -69,14 +69,29 @@ func (h *activeHook) findProgram(ctx context.Context) error {
 // environment returns the GONODE_EVENT variables that are listed in docs/reference.md.
 func (h *activeHook) environment(ev eventjson.Event, members int) []string {
 	env := []string{"GONODE_EVENT=" + ev.Name}
-	for name, value := range map[string]string{
-		"SELF": ev.Self, "HOOK": h.Name, "NODE": ev.Node, "SEQ": text(ev.Seq), "MEMBERS": strconv.Itoa(members),
-		"TIME": ev.Time.Format(time.RFC3339Nano), "HIDDEN": text(ev.Hidden), "INITIAL": text(ev.Initial),
-		"REASON": text(ev.Reason),
-		"ERROR":  ev.Error, "CREATION": text(ev.Creation), "CONNECTION_ID": text(ev.ConnectionID),
-		"KIND": ev.Kind, "SOURCE": ev.Source, "TEXT": ev.Text,
-		"ID": ev.ID, "PROBLEM": ev.Problem, "LEVEL": ev.Level, "CAUSE": ev.Cause, "REMEDY": ev.Remedy,
-	} {
+	variables := map[string]string{
+		"SELF":          ev.Self,
+		"HOOK":          h.Name,
+		"NODE":          ev.Node,
+		"SEQ":           text(ev.Seq),
+		"MEMBERS":       strconv.Itoa(members),
+		"TIME":          ev.Time.Format(time.RFC3339Nano),
+		"HIDDEN":        text(ev.Hidden),
+		"INITIAL":       text(ev.Initial),
+		"REASON":        text(ev.Reason),
+		"ERROR":         ev.Error,
+		"CREATION":      text(ev.Creation),
+		"CONNECTION_ID": text(ev.ConnectionID),
+		"KIND":          ev.Kind,
+		"SOURCE":        ev.Source,
+		"TEXT":          ev.Text,
+		"ID":            ev.ID,
+		"PROBLEM":       ev.Problem,
+		"LEVEL":         ev.Level,
+		"CAUSE":         ev.Cause,
+		"REMEDY":        ev.Remedy,
+	}
+	for name, value := range variables {
 		// The value may come from another node. Make it a valid environment variable: remove NUL bytes and limit its length.
 		value = strings.ReplaceAll(value, "\x00", "")
 		env = append(env, "GONODE_EVENT_"+name+"="+value[:min(len(value), eventjson.MaxReason)])

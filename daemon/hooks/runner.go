@@ -55,7 +55,8 @@ func New(cfg Config) (*Runner, error) {
 			return nil, err
 		}
 		h = h.withDefaults()
-		if names[h.Name]++; names[h.Name] > 1 {
+		names[h.Name]++
+		if names[h.Name] > 1 {
 			h.Name = fmt.Sprintf("%s-%d", h.Name, names[h.Name])
 		}
 		r.hooks = append(r.hooks, &activeHook{Hook: h, runner: r, client: newClient()})
@@ -71,18 +72,8 @@ func (r *Runner) Run(ctx context.Context) error {
 	}
 	var workers sync.WaitGroup // all workers exit before Run returns
 	for _, h := range r.hooks {
-		open, cancel := context.WithCancel(ctx)
-		defer cancel()
-		checkHub := func() {
-			if sub := h.sub.Load(); sub != nil && sub.Err() != nil {
-				cancel()
-			}
-		}
-		sub := r.cfg.Hub.Subscribe(ctx, append(h.options(), events.Notify(checkHub))...)
-		defer sub.Close()
-		h.open = open
-		h.sub.Store(sub)
-		checkHub() // the hub may have closed already
+		sub, unsubscribe := h.subscribe(ctx)
+		defer unsubscribe()
 		workers.Go(func() { h.warnIfNotInstalled(ctx) })
 		for range h.Concurrency {
 			workers.Go(func() { h.work(ctx, sub) })
@@ -93,6 +84,24 @@ func (r *Runner) Run(ctx context.Context) error {
 		h.client.CloseIdleConnections()
 	}
 	return context.Cause(ctx)
+}
+
+// subscribe subscribes to the hook's events, and sets h.sub and h.open.
+func (h *activeHook) subscribe(ctx context.Context) (sub *events.Subscription, unsubscribe func()) {
+	open, cancel := context.WithCancel(ctx)
+	h.open = open
+	cancelIfClosed := func() {
+		if sub := h.sub.Load(); sub != nil && sub.Err() != nil {
+			cancel()
+		}
+	}
+	sub = h.runner.cfg.Hub.Subscribe(ctx, append(h.options(), events.Notify(cancelIfClosed))...)
+	h.sub.Store(sub)
+	cancelIfClosed() // the hub may have closed already
+	return sub, func() {
+		sub.Close()
+		cancel()
+	}
 }
 
 // list returns the events and name of each hook, as in nodeup=page. It omits the arguments, which may be secret.
@@ -181,8 +190,13 @@ func (r *Runner) Stats() []Stats {
 	all := make([]Stats, len(r.hooks))
 	for i, h := range r.hooks {
 		all[i] = Stats{
-			Name: h.Name, OK: h.ok.Load(), Failed: h.failed.Load(), TimedOut: h.timedOut.Load(), Retries: h.retries.Load(),
-			Skipped: h.skipped.Load(), Running: int(h.busy.Load()),
+			Name:     h.Name,
+			OK:       h.ok.Load(),
+			Failed:   h.failed.Load(),
+			TimedOut: h.timedOut.Load(),
+			Retries:  h.retries.Load(),
+			Skipped:  h.skipped.Load(),
+			Running:  int(h.busy.Load()),
 		}
 		if sub := h.sub.Load(); sub != nil {
 			all[i].Queued = sub.Queued()

@@ -168,12 +168,15 @@ func (h *activeHook) checkResponse(resp *http.Response) (after time.Duration, er
 func refusal(resp *http.Response, body string) error {
 	const minToken = 8
 	u := resp.Request.URL
-	for part := range strings.FieldsFuncSeq(u.RequestURI()+"/"+u.Path, func(r rune) bool { return strings.ContainsRune("/?&=", r) }) {
+	spellings := u.RequestURI() + "/" + u.Path // with and without percent-encoding
+	isSeparator := func(r rune) bool { return strings.ContainsRune("/?&=", r) }
+	for part := range strings.FieldsFuncSeq(spellings, isSeparator) {
 		if len(part) >= minToken {
 			body = strings.ReplaceAll(body, part, "***")
 		}
 	}
-	if body = strings.TrimSpace(body); body == "" {
+	body = strings.TrimSpace(body)
+	if body == "" {
 		return fmt.Errorf("the webhook returned %s", resp.Status)
 	}
 	return fmt.Errorf("the webhook returned %s: %.*q", resp.Status, maxQuote, body)
