@@ -57,7 +57,8 @@ type core struct {
 	missing int             // number of nodes that should be connected but are not
 	failing int             // number of missing nodes with at least one failed dial
 
-	shortage outage // fewer than minMembers are connected
+	shortage  outage // fewer than minMembers are connected
+	hadEnough bool   // minMembers have been connected at some time
 
 	decisions []events.Decision // for the engine to publish
 	entries   []logEntry        // for the engine to log

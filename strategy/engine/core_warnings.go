@@ -223,6 +223,7 @@ func (c *core) checkMembers(now time.Time, o *actions) {
 			c.log(logEntry{level: slog.LevelInfo, message: "cluster has enough members again", attrs: counts})
 		}
 		c.shortage = outage{}
+		c.hadEnough = true
 	} else if c.shortage.needsWarning(nil, restartTime, now, o) {
 		c.log(logEntry{level: slog.LevelWarn, message: "cluster has too few members", attrs: counts})
 	}
