@@ -22,6 +22,7 @@ func (s *Server) cluster(found health.Cluster, members Members) health.Cluster {
 		surveyed[n.Name] = true
 	}
 	discovery := s.node.Discovery().(*engine.Engine)
+	found.Shortage = (*health.Shortage)(discovery.Shortage())
 	unreachable, failing := discovery.Outages()
 	for _, m := range members.Members {
 		// Skip former members that only the mesh source lists, because the survey already reports them if they are missing.

@@ -147,7 +147,7 @@ groups:
           max by (cluster, namespace, kind) (
             gonode_node_problems{level="warn"}
               unless (gonode_node_problems{kind=~"waiting|errors|mailbox|restarts|service"} and on (cluster, namespace) gonode:reported{kind="service"})
-            or gonode_problems{kind!="discovery"} > 0 unless on (cluster, namespace, instance, kind) gonode_node_problems)
+            or gonode_problems{kind!~"discovery|min_members"} > 0 unless on (cluster, namespace, instance, kind) gonode_node_problems)
         for: 5m
         labels:
           severity: warning

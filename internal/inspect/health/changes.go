@@ -70,17 +70,6 @@ func cpuUsage(first, last Pulse) *float64 {
 	return new(100 * float64(last.CPU-first.CPU) / float64(last.At.Sub(first.At)) / float64(max(last.Schedulers, 1)))
 }
 
-// application returns the name of the node's main application, or "". For a Go node named web2@host, it returns "Go web".
-func (n *Node) application() string {
-	switch {
-	case n.Foreign:
-		return "Go " + Role(n.Name)
-	case n.Scan == nil:
-		return ""
-	}
-	return mainApplication(applications([]*Node{n}))
-}
-
 // mainApplication picks a well-known application, such as rabbit, from names. If there is none, it returns the first name,
 // or "" if names is empty.
 func mainApplication(names []string) string {
@@ -90,10 +79,14 @@ func mainApplication(names []string) string {
 
 // product returns the name and version of an Erlang node's main application.
 func (n *Node) product() string {
-	if name := n.application(); name != "" && !n.Foreign {
-		return strings.TrimSpace(name + " " + version(n, name))
+	if n.Foreign || n.Scan == nil {
+		return ""
 	}
-	return ""
+	name := mainApplication(applications([]*Node{n}))
+	if name == "" {
+		return ""
+	}
+	return strings.TrimSpace(name + " " + version(n, name))
 }
 
 // Change is an entry in the cluster's history: nodes have started or left, or a problem was resolved.

@@ -25,6 +25,9 @@ type Cluster struct {
 	// Crashes counts how often each node has recently gone down without a clean shutdown.
 	Crashes map[string]int `json:"crashes,omitempty"`
 
+	// Shortage is set if gonode run has too few members.
+	Shortage *Shortage `json:"-"`
+
 	// Apart lists the pairs of nodes that gonode run has failed to connect to each other.
 	Apart []Pair `json:"apart,omitempty"`
 
@@ -206,4 +209,15 @@ func (n *Node) Release() string {
 // runs reports whether an application runs on the node.
 func (n *Node) runs(name string) bool {
 	return n.Scan != nil && slices.ContainsFunc(n.Scan.Applications, func(a Application) bool { return a.Name == name && a.Running })
+}
+
+// isGo reports whether the node is a Go node.
+func (n *Node) isGo() bool { return n.Foreign && !n.Opaque }
+
+// databaseMembers returns the nodes that Mnesia or RabbitMQ on this node expects.
+func (n *Node) databaseMembers() []string {
+	if n.Scan == nil || n.Scan.Database == nil {
+		return nil
+	}
+	return n.Scan.Database.Known
 }

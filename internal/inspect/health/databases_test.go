@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// member returns a freshly scanned node with a database. running, known and apart are space-separated node names.
-func member(name, application, running, known, apart string) Node {
+// databaseMember returns a freshly scanned node with a database. running, known and apart are space-separated node names.
+func databaseMember(name, application, running, known, apart string) Node {
 	return healthyNode(name, runs(application, "1"), func(n *Node) {
 		n.Scan.At = now
 		n.Scan.Database = &Database{Running: strings.Fields(running), Known: strings.Fields(known), Apart: strings.Fields(apart)}
@@ -39,25 +39,25 @@ func TestFixForSplitDatabaseRestartsAllButOneSide(t *testing.T) {
 		want  string // the nodes to restart
 	}{
 		"in two": {[]Node{
-			member("a@h", "rabbit", "a@h", all, "b@h c@h"), member("b@h", "rabbit", "b@h c@h", all, "a@h"),
-			member("c@h", "rabbit", "b@h c@h", all, "a@h"),
+			databaseMember("a@h", "rabbit", "a@h", all, "b@h c@h"), databaseMember("b@h", "rabbit", "b@h c@h", all, "a@h"),
+			databaseMember("c@h", "rabbit", "b@h c@h", all, "a@h"),
 		}, "a@h"},
 		"in three": {[]Node{
-			member("a@h", "rabbit", "a@h", all, "b@h c@h"), member("b@h", "rabbit", "b@h", all, "a@h c@h"),
-			member("c@h", "rabbit", "c@h", all, "a@h b@h"),
+			databaseMember("a@h", "rabbit", "a@h", all, "b@h c@h"), databaseMember("b@h", "rabbit", "b@h", all, "a@h c@h"),
+			databaseMember("c@h", "rabbit", "c@h", all, "a@h b@h"),
 		}, "a@h b@h"},
 		"in three, after one was restarted": {[]Node{
-			member("a@h", "rabbit", all, all, ""), member("b@h", "rabbit", all, all, "a@h c@h"),
-			member("c@h", "rabbit", all, all, "a@h b@h"),
+			databaseMember("a@h", "rabbit", all, all, ""), databaseMember("b@h", "rabbit", all, all, "a@h c@h"),
+			databaseMember("c@h", "rabbit", all, all, "a@h b@h"),
 		}, "a@h b@h"},
 		"in two, after the one with the shorter name was restarted": {[]Node{
-			member("a@h", "rabbit", "a@h", "a@h long_name@h", ""), member("long_name@h", "rabbit", "long_name@h", "a@h long_name@h", "a@h"),
+			databaseMember("a@h", "rabbit", "a@h", "a@h long_name@h", ""), databaseMember("long_name@h", "rabbit", "long_name@h", "a@h long_name@h", "a@h"),
 		}, "a@h"},
 		"one has joined both sides": {[]Node{
-			member("a@h", "rabbit", all, all, "c@h"), member("b@h", "rabbit", all, all, ""), member("c@h", "rabbit", all, all, "a@h"),
+			databaseMember("a@h", "rabbit", all, all, "c@h"), databaseMember("b@h", "rabbit", all, all, ""), databaseMember("c@h", "rabbit", all, all, "a@h"),
 		}, "b@h a@h"},
 		"Mnesia": {[]Node{
-			member("a@h", "shop", "a@h", all, ""), member("b@h", "shop", "b@h c@h", all, ""), member("c@h", "shop", "b@h c@h", all, ""),
+			databaseMember("a@h", "shop", "a@h", all, ""), databaseMember("b@h", "shop", "b@h c@h", all, ""), databaseMember("c@h", "shop", "b@h c@h", all, ""),
 		}, "a@h"},
 	} {
 		found := Find(Cluster{Nodes: tt.nodes})
@@ -65,7 +65,7 @@ func TestFixForSplitDatabaseRestartsAllButOneSide(t *testing.T) {
 		require.Equal(t, KindSplit, found[0].Kind, name)
 		require.Equal(t, tt.want, restarted(found[0]), name)
 	}
-	restarting := []Node{member("a@h", "rabbit", "a@h c@h", all, ""), member("b@h", "rabbit", all, all, ""), member("c@h", "rabbit", all, all, "")}
+	restarting := []Node{databaseMember("a@h", "rabbit", "a@h c@h", all, ""), databaseMember("b@h", "rabbit", all, all, ""), databaseMember("c@h", "rabbit", all, all, "")}
 	require.Empty(t, Find(Cluster{Nodes: restarting}), "a was queried while b was restarting")
 }
 
@@ -74,9 +74,9 @@ func TestEmptyDatabaseAdviceDoesNotRestartNodeWithData(t *testing.T) {
 	origin := func(text string) func(*Database) { return func(d *Database) { d.Origin = text } }
 	for name, nodes := range map[string][]Node{
 		"Mnesia": {
-			database(origin("1"), member("a@h", "rabbit", "a@h", "a@h b@h", "")), database(origin("2"), member("b@h", "rabbit", "b@h", "b@h", "")),
+			database(origin("1"), databaseMember("a@h", "rabbit", "a@h", "a@h b@h", "")), database(origin("2"), databaseMember("b@h", "rabbit", "b@h", "b@h", "")),
 		},
-		"Khepri": {database(raft, member("a@h", "rabbit", "a@h", "a@h b@h", "")), database(raft, member("b@h", "rabbit", "b@h", "b@h", ""))},
+		"Khepri": {database(raft, databaseMember("a@h", "rabbit", "a@h", "a@h b@h", "")), database(raft, databaseMember("b@h", "rabbit", "b@h", "b@h", ""))},
 	} {
 		found := Find(Cluster{Nodes: nodes})
 		require.Equal(t, KindStranger, found[0].Kind, name)
@@ -86,10 +86,10 @@ func TestEmptyDatabaseAdviceDoesNotRestartNodeWithData(t *testing.T) {
 		}
 	}
 
-	a, b := member("a@h", "rabbit", "a@h", "a@h", ""), member("b@h", "rabbit", "a@h b@h", "a@h b@h", "")
+	a, b := databaseMember("a@h", "rabbit", "a@h", "a@h", ""), databaseMember("b@h", "rabbit", "a@h b@h", "a@h b@h", "")
 	a.Scan.At = now.Add(-time.Minute)
 	require.Empty(t, Find(Cluster{Nodes: []Node{a, b}}), "b has joined since a was queried")
-	a, b = member("a@h", "shop", "a@h", "a@h b@h", ""), member("b@h", "shop", "b@h", "b@h", "")
+	a, b = databaseMember("a@h", "shop", "a@h", "a@h b@h", ""), databaseMember("b@h", "shop", "b@h", "b@h", "")
 	for i := range b.Pulses {
 		b.Pulses[i].Started = now
 	}
@@ -99,21 +99,21 @@ func TestEmptyDatabaseAdviceDoesNotRestartNodeWithData(t *testing.T) {
 func TestOnlyRunningNodesCountTowardRabbitMQMajority(t *testing.T) {
 	const all = "a@h b@h c@h"
 	raft := func(n Node) Node { return database(func(d *Database) { d.Raft = true }, n) }
-	a, b := raft(member("a@h", "rabbit", all, all, "")), raft(member("b@h", "rabbit", all, all, ""))
+	a, b := raft(databaseMember("a@h", "rabbit", all, all, "")), raft(databaseMember("b@h", "rabbit", all, all, ""))
 	stopped := healthyNode("b@h", func(n *Node) { n.Scan.At = now })
 	const text = "RabbitMQ has lost its majority: only 1 of its 3 nodes is running (a)"
 	require.NotContains(t, texts(Find(Cluster{Nodes: []Node{a, b}})), text)
 	require.Contains(t, texts(Find(Cluster{Nodes: []Node{a}})), text)
 	require.Contains(t, texts(Find(Cluster{Nodes: []Node{a, stopped}})), text)
 
-	pair := member("a@h", "rabbit", "a@h", "a@h b@h", "")
+	pair := databaseMember("a@h", "rabbit", "a@h", "a@h b@h", "")
 	require.NotContains(t, strings.Join(texts(Find(Cluster{Nodes: []Node{pair}})), ""), "majority", "Mnesia doesn't need one")
 }
 
 func TestLeftoverMasterNodesAreReported(t *testing.T) {
 	const all = "a@h b@h"
-	a := database(func(d *Database) { d.Masters = []string{"b@h"} }, member("a@h", "shop", all, all, ""))
-	found := Find(Cluster{Nodes: []Node{a, member("b@h", "shop", all, all, "")}})
+	a := database(func(d *Database) { d.Masters = []string{"b@h"} }, databaseMember("a@h", "shop", all, all, ""))
+	found := Find(Cluster{Nodes: []Node{a, databaseMember("b@h", "shop", all, all, "")}})
 	require.Equal(t, []string{"a can't start without b"}, texts(found))
 	require.Equal(t, []string{`gonode call a@h mnesia set_master_nodes "[[]]"`}, found[0].Run)
 }

@@ -16,23 +16,62 @@ type Gap struct {
 	Others []string `json:"others"`
 }
 
-// settleTime is how long a new node may take to connect to all members.
-const settleTime = 10 * time.Second
+const (
+	settleTime = 10 * time.Second // how long a new node may take to connect to all members
 
-// GapsOf is like GapsAmong, but only trusts a list of peers if it was made after both nodes had time to connect. It ignores
-// nodes that are shutting down, and nodes with -connect_all false.
-func GapsOf(nodes []Node) []Gap {
-	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return n.Ending != "" || n.Scan != nil && n.Scan.Settings.NoConnectAll })
-	isSettled := func(n *Node, at time.Time) bool {
-		return at.Sub(n.started()) >= settleTime && at.Sub(n.Since) >= settleTime
+	// gapTime is how long a connection must be missing. libcluster disconnects a node that has left DNS, and global may then
+	// disconnect others. They reconnect at the next poll, which is 5 seconds later by default.
+	gapTime = 12 * time.Second
+)
+
+// GapTracker finds the gaps that last. The zero value is ready to use.
+type GapTracker struct {
+	since   map[[2]string]time.Time // when the first node began to report that it isn't connected to the second
+	lasting []Gap
+}
+
+// Update records the latest connections of the nodes. It ignores nodes that are shutting down or have -connect_all false,
+// and only trusts a list of peers if it was made after both nodes had time to connect.
+func (t *GapTracker) Update(nodes []Node) {
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return !n.shouldConnectToAll() })
+	before := t.since
+	t.since = map[[2]string]time.Time{}
+	t.lasting = gapsAmong(nodes, func(n, other *Node) bool {
+		if !n.isSettledAt(n.SeenAt) || !other.isSettledAt(n.SeenAt) {
+			return false
+		}
+		pair := [2]string{n.Name, other.Name}
+		t.since[pair] = cmp.Or(before[pair], n.SeenAt)
+		return n.SeenAt.Sub(t.since[pair]) >= gapTime
+	})
+}
+
+// Gaps returns the gaps that have lasted.
+func (t *GapTracker) Gaps() []Gap { return t.lasting }
+
+// IsConfirming reports whether a connection has gone missing so recently that the next updates decide whether it is a gap.
+func (t *GapTracker) IsConfirming(now time.Time) bool {
+	for _, since := range t.since {
+		if now.Sub(since) <= gapTime+time.Second { // the lists are a little older than now
+			return true
+		}
 	}
-	return gapsAmong(nodes, func(n, other *Node) bool { return isSettled(n, n.SeenAt) && isSettled(other, n.SeenAt) })
+	return false
+}
+
+func (n *Node) shouldConnectToAll() bool {
+	return n.Ending == "" && n.Scan != nil && !n.Scan.Settings.NoConnectAll
+}
+
+// isSettledAt reports whether the node had had time to connect to all members.
+func (n *Node) isSettledAt(t time.Time) bool {
+	return t.Sub(n.started()) >= settleTime && t.Sub(n.Since) >= settleTime
 }
 
 // GapsAmong returns the gaps between the visible nodes that have reported their connections.
 func GapsAmong(nodes []Node) []Gap { return gapsAmong(nodes, func(_, _ *Node) bool { return true }) }
 
-// gapsAmong implements GapsAmong. shouldSee reports whether n's list of peers should contain other.
+// gapsAmong implements GapsAmong. It calls shouldSee if n's list of peers lacks other, to learn whether that counts.
 func gapsAmong(nodes []Node, shouldSee func(n, other *Node) bool) []Gap {
 	members := map[string]*Node{}
 	for i, n := range nodes {

@@ -62,9 +62,30 @@ func TestOnlyListsFromAfterBothJoinsShowGap(t *testing.T) {
 		{-time.Hour, 0, second, 30 * second, 0},
 		{0, -time.Hour, second, 30 * second, 0},
 	} {
-		require.Len(t, GapsOf([]Node{
-			healthyNode("old@h", func(n *Node) { n.SeenAt = now.Add(c.old) }),
-			healthyNode("new@h", aged(-c.started), func(n *Node) { n.Since, n.SeenAt = now.Add(c.since), now.Add(c.new) }),
-		}), c.want, "%+v", c)
+		var gaps GapTracker
+		for _, later := range []time.Duration{0, gapTime} {
+			gaps.Update([]Node{
+				healthyNode("old@h", func(n *Node) { n.SeenAt = now.Add(c.old + later) }),
+				healthyNode("new@h", aged(-c.started), func(n *Node) { n.Since, n.SeenAt = now.Add(c.since), now.Add(c.new+later) }),
+			})
+		}
+		require.Len(t, gaps.Gaps(), c.want, "%+v", c)
+	}
+}
+
+func TestGapMustLast(t *testing.T) {
+	// Each character is a pulse, 2.5 seconds after the previous one. At an x, the nodes aren't connected.
+	for pulses, want := range map[string]int{"xxx": 0, "xxxxx": 0, "xxxxxx": 1, "xxx.xxx.xxx": 0, "xxxxxx.": 0} {
+		var gaps GapTracker
+		for i, pulse := range pulses {
+			sees := func(n *Node) {
+				n.SeenAt = now.Add(time.Duration(i) * 2500 * time.Millisecond)
+				if pulse != 'x' {
+					n.Sees = []string{"a@h", "b@h"}
+				}
+			}
+			gaps.Update([]Node{healthyNode("a@h", sees), healthyNode("b@h", sees)})
+		}
+		require.Len(t, gaps.Gaps(), want, pulses)
 	}
 }

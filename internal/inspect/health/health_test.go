@@ -328,7 +328,8 @@ func TestMergeCombinesProblemsOfManyNodes(t *testing.T) {
 func TestNamesOfProblemKindsDoNotChange(t *testing.T) {
 	require.ElementsMatch(t, strings.Fields(`split stranger majority masters silent alarm report missing memory atoms processes
 		ports files stopped mailbox queue service link gap overload tables versions clock net_ticktime
-		prevent_overlapping_partitions certificate discovery no_strategy disk growth restarts waiting errors crashes unchecked`), Kinds())
+		prevent_overlapping_partitions certificate discovery no_strategy disk growth restarts waiting errors crashes unchecked
+		min_members`), Kinds())
 }
 
 func TestUsageRisingTowardLimitIsReported(t *testing.T) {

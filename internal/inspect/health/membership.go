@@ -8,190 +8,282 @@ import (
 	"time"
 )
 
-// Ending describes how a node terminated. It is empty if the node simply disappeared, for example because it was killed.
-type Ending string
-
-// The values of Ending.
 const (
-	Stopped Ending = "stopped" // a clean shutdown, as during a deployment
-	GaveUp  Ending = "gave_up" // a permanent application or a Go program has failed
+	deployTime   = 10 * time.Minute // how long a deployment may run old and new nodes together, or leave a node down
+	restartTime  = 45 * time.Second // how long an application may have no node; the log waits as long for a listed node
+	rollbackTime = 30 * time.Second // how long a crash is reported if discovery then drops the node, and enough others remain
+	visitorTime  = 10 * time.Second // how long discovery may still list a visitor that has left
+	commandTime  = 3 * time.Second  // a program that stops this soon after joining is a command, and not an application
+	maxGone      = 100              // limits how many former members, crashes and changes are remembered
 )
 
-// Gone describes a former member of the cluster.
-type Gone struct {
-	Node     string    `json:"node"`
-	Time     time.Time `json:"time"` // when it was lost
-	Ending   Ending    `json:"ending,omitempty"`
-	Overdue  bool      `json:"overdue,omitempty"` // it should be back by now
-	Unneeded bool      `json:"excused,omitempty"` // it isn't expected back, even if discovery still lists it
-}
-
-const (
-	deployTime    = 10 * time.Minute // how long a deployment may run old and new nodes together, or leave a node down
-	temporaryTime = 10 * time.Second // how long discovery may still list a temporary node that has left
-	maxGone       = 100              // limits how many former members, crashes and changes are remembered
-)
-
-// Membership tracks how many nodes are expected to run each application, and remembers the lost nodes that haven't been
-// replaced. A new node replaces a lost node of the same application, or else counts as an extra node. The zero value is
-// ready to use.
+// Membership decides which of the nodes that have left are missing. The zero value is ready to use. It follows the five
+// rules in docs/inspecting.md:
 //
-// A node that runs no application of its own, such as a remote shell, is temporary, and its departure isn't reported. But
-// if no node in the cluster runs an application, only the nodes that started after monitoring began are temporary. A node
-// that discovery has listed by name is never temporary.
+//  1. A node that discovery lists by name must be connected.
+//  2. For other members, the nodes of each application are counted. A crash must be made up for, but a clean shutdown lowers
+//     the count.
+//  3. New nodes may belong to a deployment, so the count doesn't include them for ten minutes.
+//  4. The count never drops to zero while discovery lists the application, or if it is the last one.
+//  5. Visitors aren't counted (visitors.go).
 type Membership struct {
+	Self string // the monitoring node, if it is a member
+
 	began   time.Time
-	members map[string]*expectedMember
-	gone    map[string]*expectedMember
-
-	hasApplications bool // at least one member runs an application
+	present map[string]*member
+	gone    map[string]*member
 }
 
-type expectedMember struct {
-	Gone                  // Time is zero while the node is present
-	node        *Node     // the latest incarnation of the node
-	application string    // empty if the node runs no application
-	started     time.Time // when the node started
-	extra       bool      // the node was added after monitoring began, and didn't replace a lost node
-	temporary   bool      // the node is a shell or a script
-	mayBoot     bool      // the node seems temporary, but may be a member that hasn't started its application yet
-	hasReplaced bool      // the node has taken the place of a lost node
-	crashes     []time.Time
-}
-
-// Update records the nodes that are currently present, and returns the members that have left since the last call. It keeps
-// the *Node pointers. If a later call passes a different pointer for the same name, that counts as a restart.
-func (r *Membership) Update(now time.Time, nodes []*Node) (lost []string) {
-	if r.members == nil {
-		r.began, r.gone = now, map[string]*expectedMember{}
+// Update records the nodes that are present and the names that discovery lists, and returns the members that have left
+// since the last call. It keeps the *Node pointers. If a later call passes a different pointer for the same name, that counts
+// as a restart.
+func (r *Membership) Update(now time.Time, nodes []*Node, listed map[string]bool) (lost []string) {
+	if r.present == nil {
+		r.began = now
+		r.gone = map[string]*member{}
 	}
-	before := r.members
-	r.members, r.hasApplications = make(map[string]*expectedMember, len(nodes)), false
-	for _, n := range nodes {
-		s := before[n.Name]
-		if s != nil && s.node != n {
-			s.markLeft(now)
-		}
-		if s = cmp.Or(s, r.gone[n.Name]); s == nil {
-			s = &expectedMember{extra: now.After(r.began)}
-		} else if s.Unneeded {
-			s = &expectedMember{extra: true, crashes: s.crashes}
-		}
-		started := n.started()
-		if started.IsZero() && n.Foreign && !n.Opaque { // a Go node without package observe
-			started = n.Since
-		}
-		if s.started.IsZero() && !started.IsZero() {
-			s.started, s.extra = started, s.extra && started.After(r.began)
-		}
-		s.Gone, s.node, s.application = Gone{Node: n.Name}, n, cmp.Or(n.application(), s.application)
-		r.hasApplications = r.hasApplications || s.application != "" && !n.Foreign
-		r.members[n.Name] = s
-		delete(r.gone, n.Name)
+	left := r.recordNodes(now, nodes)
+	for m := range r.all {
+		m.listed = m.node.Named && listed[m.node.Name]
 	}
-	r.markTemporary()
-	for _, name := range slices.Sorted(maps.Keys(before)) {
-		if s := before[name]; r.members[name] == nil {
-			s.markLeft(now)
-			r.gone[name] = s
-			if !s.temporary {
-				lost = append(lost, name)
-			}
+	r.assignApplications()
+	r.sortOutVisitors(now)
+	for _, m := range left {
+		if !m.visitor {
+			lost = append(lost, m.node.Name)
 		}
 	}
-	gone := r.Gone(now)
-	for i, g := range gone {
-		s := r.gone[g.Node]
-		if away := now.Sub(g.Time); i < len(gone)-maxGone || g.Unneeded && away > deployTime || s.temporary && s.crashes == nil && away > temporaryTime {
-			delete(r.gone, g.Node)
-		} else if !g.Unneeded {
-			r.replace(s, away)
-		}
-	}
+	r.findStoppedApplications(lost)
+	r.count(now)
+	r.forget(now)
 	return lost
 }
 
-// markTemporary decides which members are shells or scripts. A node that crashes before it has started its application looks
-// like one, except that it has the role of a member, or has loaded an application.
-func (r *Membership) markTemporary() {
-	roles := map[string]bool{}
-	for name, s := range r.members {
-		isIdle := s.extra || r.hasApplications && s.node.outcome([]Query{QueryApplications}).State == Done
-		s.temporary = s.application == "" && !s.node.Named && isIdle
-		s.temporary = s.temporary || s.node.Opaque // nothing shows whether such a node has crashed, or what replaces it
-		if !s.temporary {
-			roles[Role(name)] = true
+// recordNodes makes nodes the present ones. It returns those that have left, sorted by name.
+func (r *Membership) recordNodes(now time.Time, nodes []*Node) (left []*member) {
+	before := r.present
+	r.present = make(map[string]*member, len(nodes))
+	for _, n := range nodes {
+		m := cmp.Or(before[n.Name], r.gone[n.Name])
+		if m != nil && m.isPresent() && m.node != n {
+			m.leave(now)
+		}
+		if m == nil || m.excused {
+			m = newMember(n.Name, now, m)
+		}
+		m.observe(n, r.began)
+		r.present[n.Name] = m
+		delete(r.gone, n.Name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(before)) {
+		if m := before[name]; r.present[name] == nil {
+			m.leave(now)
+			r.gone[name] = m
+			left = append(left, m)
 		}
 	}
-	for name, s := range r.members {
-		s.mayBoot = s.temporary && !s.node.Opaque && (roles[Role(name)] || s.node.hasLoadedApplication())
-	}
+	return left
 }
 
-// hasLoadedApplication reports whether the node has an application of its own that isn't running yet.
-func (n *Node) hasLoadedApplication() bool {
-	return n.Scan != nil && slices.ContainsFunc(slices.Concat(n.Scan.Starting, n.Scan.Stopped), func(name string) bool {
-		return !slices.Contains(standardApplications, name)
-	})
-}
-
-// markLeft records that the node has left. Temporary nodes, and extra nodes that shut down cleanly, aren't expected
-// back.
-func (s *expectedMember) markLeft(now time.Time) {
-	s.Time, s.Ending = now, s.node.Ending
-	s.Unneeded = s.temporary || s.extra && s.Ending == Stopped
-	if s.Ending != Stopped && (!s.temporary || s.mayBoot) {
-		s.crashes = append(recent(s.crashes, min(len(s.crashes), maxGone)), now)
-	}
-}
-
-// replace looks for an extra node that runs the same application as the lost node and can take its place. After a clean
-// shutdown, any such node qualifies. If the lost node was killed, the replacement may have started up to deployTime before
-// the loss. If an application failed, the replacement must have started after the lost node last responded.
-//
-// If a node was shut down and doesn't come back soon, weaker evidence is enough: its successor may have started just before
-// monitoring began, as the monitoring node itself does in a rolling update, or may be the same Go program in another role.
-func (r *Membership) replace(lost *expectedMember, away time.Duration) {
-	last, _ := lost.node.Latest()
-	for _, s := range r.members {
-		isSame, isSameProgram := s.application == lost.application, false
-		if s.node.Program != "" && lost.node.Program != "" {
-			isSameProgram = s.node.Program == lost.node.Program
-			isSame = isSame && isSameProgram
-		}
-		isRecent := s.started.After(lost.Time.Add(-deployTime))
-		isNewer := isRecent && (!lost.extra || s.started.After(lost.started.Add(deployTime)))
-		fits := lost.Ending == Stopped || lost.Ending == "" && isNewer || s.started.After(last.At)
-		maySucceed := lost.Ending == Stopped && away > deployTime/2 && !s.hasReplaced && isRecent && s.started.After(lost.started)
-		if s.extra && fits && isSame && !s.started.IsZero() || maySucceed && (isSame || isSameProgram) {
-			s.extra, s.crashes, s.hasReplaced = lost.extra, lost.crashes, true
-			lost.Unneeded, lost.crashes = true, nil
-			return
+// all yields the nodes that are present or gone.
+func (r *Membership) all(yield func(*member) bool) {
+	for _, members := range []map[string]*member{r.present, r.gone} {
+		for _, m := range members {
+			if !yield(m) {
+				return
+			}
 		}
 	}
 }
 
-// IsTemporary reports whether a member is a shell or a script that connected after monitoring began.
-func (r *Membership) IsTemporary(name string) bool {
-	s := r.members[name]
-	return s != nil && s.temporary && s.extra && s.node.Scan != nil && r.hasApplications
+// count applies rules 1 to 3: it excuses the lost nodes whose application has enough nodes without them.
+func (r *Membership) count(now time.Time) {
+	present := slices.SortedFunc(maps.Values(r.present), byArrival)
+	for _, m := range present {
+		m.standsInFor = nil
+	}
+	for _, lost := range slices.SortedFunc(maps.Values(r.gone), byUrgency) {
+		lost.hasStandIn = false
+		if lost.excused || lost.listed || !lost.downSince.IsZero() {
+			continue
+		}
+		if r.isWithdrawn(lost, now) {
+			lost.excused = true
+			continue
+		}
+		if m := first(present, func(m *member) bool { return m.makesUpFor(lost, now) }); m != nil {
+			m.takePlaceOf(lost)
+			continue
+		}
+		if m := r.findStandIn(present, lost); m != nil {
+			m.standsInFor = lost
+			lost.hasStandIn = true
+		}
+	}
 }
 
-// Dismiss forgets a node that has left. It reports whether the node was known.
+// isWithdrawn reports whether a lost node was too new to be counted, as after a deployment that was rolled back.
+func (r *Membership) isWithdrawn(lost *member, now time.Time) bool {
+	if !lost.isNewAt(lost.left) {
+		return false
+	}
+	if lost.ending == Stopped {
+		return true
+	}
+	return lost.wasReportedEnough(now) && r.isRunning(lost.application)
+}
+
+// makesUpFor reports whether m brings the count of its application back to what it was with the lost node.
+func (m *member) makesUpFor(lost *member, now time.Time) bool {
+	if m.visitor || !m.runs(lost.application) || !m.isNewAt(lost.left) {
+		return false
+	}
+	if lost.ending == Stopped {
+		return m.joinedInTimeFor(lost)
+	}
+	if m.joinedAfterLossOf(lost) {
+		return true
+	}
+	// m came first. Either a deployment has killed the old node, or the cluster has grown and then lost a node. But no
+	// deployment makes a node hang or fail.
+	if lost.hasFailed() || lost.isNewAt(lost.left) {
+		return false
+	}
+	return lost.wasReportedEnough(now)
+}
+
+// wasReportedEnough reports whether the problem of a crashed node may end if its application has enough nodes. Counts can't
+// tell such a crash from a step of a deployment, so the time depends on what discovery has shown.
+func (m *member) wasReportedEnough(now time.Time) bool {
+	away := now.Sub(m.left)
+	switch {
+	case !m.node.Named || m.node.IsSilent():
+		return away >= deployTime
+	case m.wasListed:
+		return away >= rollbackTime
+	}
+	return true // it was taken out of discovery before it went down
+}
+
+// findStandIn returns a node that probably succeeds the lost one, although it can't be counted in its place, or nil. The lost
+// node isn't reported for as long as the stand-in stays.
+func (r *Membership) findStandIn(present []*member, lost *member) *member {
+	free := slices.DeleteFunc(slices.Clone(present), func(m *member) bool { return m.standsInFor != nil })
+	if m := first(free, func(m *member) bool { return m.visitor && r.mayVisitorStandIn(m, lost) }); m != nil {
+		return m
+	}
+	if lost.ending != Stopped {
+		return nil
+	}
+	return first(free, func(m *member) bool { return !m.visitor && m.explainsShutdownOf(lost) })
+}
+
+// explainsShutdownOf reports whether the presence of m makes a warning about a node that was shut down needless.
+func (m *member) explainsShutdownOf(lost *member) bool {
+	if m.added && m.runs(lost.application) {
+		return true // the application has shrunk, but is no smaller than when monitoring began
+	}
+	// m may have started just before monitoring began, as the monitoring node itself does in a rolling update. Or it may be the
+	// same Go program under another name.
+	isSuccessor := !m.placed && m.started.After(lost.started) && lost.left.Sub(m.started) < deployTime
+	return isSuccessor && m.isSameProgramAs(lost)
+}
+
+// findStoppedApplications applies rule 4. lost holds the members that have just left.
+func (r *Membership) findStoppedApplications(lost []string) {
+	if r.hasOtherApplication(maps.Values(r.present)) {
+		for _, m := range r.gone {
+			m.wasLast = false
+		}
+	} else if len(lost) > 0 {
+		last := r.gone[lost[0]]
+		last.wasLast = last.left.Sub(last.joined) > commandTime
+	}
+	byApplication := map[application][]*member{}
+	for _, m := range r.gone {
+		m.downSince = time.Time{}
+		if !m.excused {
+			byApplication[m.application] = append(byApplication[m.application], m)
+		}
+	}
+	for app, nodes := range byApplication {
+		isExpected := slices.ContainsFunc(nodes, func(m *member) bool { return m.listed || m.wasLast })
+		hasCrashed := slices.ContainsFunc(nodes, func(m *member) bool { return m.ending != Stopped }) // that is already bad
+		if !isExpected || hasCrashed || r.isRunning(app) {
+			continue
+		}
+		last := slices.MaxFunc(nodes, byDeparture)
+		for _, m := range nodes {
+			m.downSince = last.left
+		}
+	}
+}
+
+// isRunning reports whether any node runs the application.
+func (r *Membership) isRunning(app application) bool {
+	for _, m := range r.present {
+		if m.runs(app) {
+			return true
+		}
+	}
+	return false
+}
+
+// forget drops the lost nodes that no longer matter, and the oldest ones if there are too many.
+func (r *Membership) forget(now time.Time) {
+	gone := slices.SortedFunc(maps.Values(r.gone), byDeparture)
+	for i, m := range gone {
+		if i < len(gone)-maxGone || r.isOver(m, now) {
+			delete(r.gone, m.node.Name)
+		}
+	}
+}
+
+// isOver reports whether there is nothing more to report or remember about a lost node.
+func (r *Membership) isOver(m *member, now time.Time) bool {
+	away := now.Sub(m.left)
+	switch {
+	case m.excused && m.listed:
+		return true // it is expected again, and is reported like any listed node that can't be reached
+	case m.visitor && m.crashes == nil:
+		return away > visitorTime
+	case m.excused:
+		return away > deployTime
+	case m.ending != Stopped || m.listed || !m.downSince.IsZero():
+		return false
+	}
+	return away >= 2*deployTime && !r.isInDatabase(m.node.Name)
+}
+
+// isInDatabase reports whether Mnesia or RabbitMQ still expects the named node.
+func (r *Membership) isInDatabase(name string) bool {
+	for _, m := range r.present {
+		if slices.Contains(m.node.databaseMembers(), name) {
+			return true
+		}
+	}
+	return false
+}
+
+// Dismiss forgets a node that has left, or all nodes of its application if they are reported together. It reports whether
+// the node was known.
 func (r *Membership) Dismiss(name string) bool {
-	_, known := r.gone[name]
+	dismissed := r.gone[name]
+	if dismissed == nil {
+		return false
+	}
 	delete(r.gone, name)
-	return known
+	if !dismissed.downSince.IsZero() {
+		maps.DeleteFunc(r.gone, func(_ string, m *member) bool { return m.application == dismissed.application })
+	}
+	return true
 }
 
 // Gone returns the nodes that have left, oldest first.
 func (r *Membership) Gone(now time.Time) (all []Gone) {
-	for _, s := range r.gone {
-		g := s.Gone
-		g.Overdue = !g.Unneeded && (g.Ending != Stopped || now.Sub(g.Time) >= deployTime)
-		all = append(all, g)
+	for _, m := range slices.SortedFunc(maps.Values(r.gone), byDeparture) {
+		all = append(all, m.describe(now))
 	}
-	slices.SortFunc(all, func(a, b Gone) int { return cmp.Or(a.Time.Compare(b.Time), strings.Compare(a.Node, b.Node)) })
 	return all
 }
 
@@ -199,14 +291,35 @@ func (r *Membership) Gone(now time.Time) (all []Gone) {
 // node that it replaced.
 func (r *Membership) Crashes(now time.Time) map[string]int {
 	counts := map[string]int{}
-	for _, members := range []map[string]*expectedMember{r.members, r.gone} {
-		for name, s := range members {
-			for _, at := range s.crashes {
-				if now.Sub(at) < restartsTime {
-					counts[name]++
-				}
+	for m := range r.all {
+		for _, at := range m.crashes {
+			if now.Sub(at) < restartsTime {
+				counts[m.node.Name]++
 			}
 		}
 	}
 	return counts
+}
+
+func byName(a, b *member) int      { return strings.Compare(a.node.Name, b.node.Name) }
+func byArrival(a, b *member) int   { return cmp.Or(a.joined.Compare(b.joined), byName(a, b)) }
+func byDeparture(a, b *member) int { return cmp.Or(a.left.Compare(b.left), byName(a, b)) }
+
+// byUrgency sorts crashes before clean shutdowns.
+func byUrgency(a, b *member) int {
+	switch {
+	case a.ending != Stopped && b.ending == Stopped:
+		return -1
+	case a.ending == Stopped && b.ending != Stopped:
+		return 1
+	}
+	return byDeparture(a, b)
+}
+
+// first returns the first of the members that matches, or nil.
+func first(members []*member, matches func(*member) bool) *member {
+	if i := slices.IndexFunc(members, matches); i >= 0 {
+		return members[i]
+	}
+	return nil
 }

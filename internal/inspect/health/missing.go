@@ -5,9 +5,32 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 )
 
-var missingRule = rule{kinds: []string{KindMissing, KindCrashes}, find: join(missing, crashes)}
+var missingRule = rule{kinds: []string{KindMissing, KindCrashes, KindMinMembers}, find: join(join(missing, crashes), tooFewMembers)}
+
+// Shortage describes a cluster that has fewer members than the setting min_members requires.
+type Shortage struct {
+	Members, Required int
+	Since             time.Time
+}
+
+// tooFewMembers reports a Shortage.
+func tooFewMembers(v *view) []Problem {
+	if v.Shortage == nil {
+		return nil
+	}
+	return []Problem{{
+		Kind:  KindMinMembers,
+		Level: Bad,
+		Nodes: []string{},
+		Text:  fmt.Sprintf("The cluster has too few members: %d connected, but min_members is %d", v.Shortage.Members, v.Shortage.Required),
+		Note:  "too few members",
+		Why:   "Nodes are down or can't be reached, or discovery doesn't find them.",
+		Fix:   "Start the missing nodes. If they are running, see this node's log. If the cluster has shrunk on purpose, lower min_members.",
+	}}
+}
 
 // crashes finds nodes in a restart loop.
 func crashes(v *view) (found []Problem) {
@@ -30,30 +53,12 @@ func crashes(v *view) (found []Problem) {
 
 // missing finds nodes that aren't connected although they are configured, belong to a database, or used to be members.
 func missing(v *view) (found []Problem) {
-	why, gone := map[string]string{}, map[string]Gone{}
-	for _, g := range v.Gone {
-		gone[g.Node] = g
-	}
-	for _, n := range v.Nodes {
-		if n.Refuses {
-			delete(gone, n.Name) // it is back, so it no longer matters how it left
-		}
-		if n.Missing != "" && !gone[n.Name].Unneeded {
-			why[n.Name] = sentence(n.Missing)
-		}
-		for i := 0; n.Scan.Database != nil && i < len(n.Scan.Database.Known); i++ {
-			if name := n.Scan.Database.Known[i]; v.byName[name] == nil && !slices.Contains(n.Sees, name) {
-				why[name] = "It shares a database with " + v.short[n.Name] + ", but isn't connected."
-			}
-		}
-	}
-	for _, n := range v.connected {
-		delete(why, v.formerName(n)) // n was renamed, so its former name isn't a missing node
-	}
+	gone := v.goneByName()
+	why := v.expectedNodes(gone)
 	for name, g := range gone {
 		switch {
-		case g.Ending == Stopped && !g.Overdue:
-			delete(why, name)
+		case g.down != application{}, g.Ending == Stopped && !g.Overdue:
+			delete(why, name) // it is reported together with its application, or may be restarting
 		case g.Unneeded:
 		case g.Ending == Stopped:
 			why[name] = "It was shut down cleanly, but hasn't started again, and no other node has taken its place."
@@ -65,22 +70,107 @@ func missing(v *view) (found []Problem) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(why)) {
-		p := Problem{
-			Kind:  KindMissing,
-			Level: badIf(gone[name].Ending != Stopped),
-			Nodes: []string{name},
-			Text:  name + " is missing", // use the full name, which tells users which host to check
-			many:  "are missing",
-			Note:  "missing",
-			Why:   why[name],
-			Fix:   "Check whether it is running. If it is, find out why it can't be reached. If not, read the end of its log.",
-			Run:   command("gonode doctor %s", name),
-			Gone:  gone[name].Overdue,
-		}
-		if p.Level == Warn {
-			p.Fix = "Start it again, or dismiss this warning if the node is no longer needed."
-		}
-		found = append(found, p)
+		found = append(found, missingNode(name, why[name], gone[name]))
 	}
+	return append(found, v.stoppedApplications()...)
+}
+
+// goneByName returns the nodes that have left. It omits those that are back with the wrong cookie or TLS settings, because
+// it no longer matters how they left.
+func (v *view) goneByName() map[string]Gone {
+	gone := map[string]Gone{}
+	for _, g := range v.Gone {
+		if !v.refuses(g.Node) {
+			gone[g.Node] = g
+		}
+	}
+	return gone
+}
+
+func (v *view) refuses(name string) bool {
+	n := v.byName[name]
+	return n != nil && n.Refuses
+}
+
+// expectedNodes returns the nodes that discovery or a database lists, but that aren't connected, with an explanation for each.
+func (v *view) expectedNodes(gone map[string]Gone) map[string]string {
+	why := map[string]string{}
+	for _, n := range v.Nodes {
+		if n.Missing != "" && !gone[n.Name].Unneeded {
+			why[n.Name] = sentence(n.Missing)
+		}
+		for _, name := range n.databaseMembers() {
+			if v.byName[name] == nil && !slices.Contains(n.Sees, name) {
+				why[name] = "It shares a database with " + v.short[n.Name] + ", but isn't connected."
+			}
+		}
+	}
+	for _, n := range v.connected {
+		delete(why, v.formerName(n)) // n was renamed, so its former name isn't a missing node
+	}
+	return why
+}
+
+// missingNode returns the problem of one node. g is zero if the node wasn't seen leaving.
+func missingNode(name, why string, g Gone) Problem {
+	p := Problem{
+		Kind:  KindMissing,
+		Level: Bad,
+		Nodes: []string{name},
+		Text:  name + " is missing", // use the full name, which tells users which host to check
+		many:  "are missing",
+		Note:  "missing",
+		Why:   why,
+		Fix:   "Check whether it is running. If it is, find out why it can't be reached. If not, read the end of its log.",
+		Run:   command("gonode doctor %s", name),
+		Gone:  g.Overdue,
+	}
+	if g.Ending == Stopped {
+		p.Level = Warn
+		p.Fix = "Start it again, or dismiss this warning if the node is no longer needed."
+	}
+	return p
+}
+
+// stoppedApplications returns one problem for each application whose nodes have all been shut down. The problem belongs to
+// the first of these nodes, so that it causes one incident and one alert.
+func (v *view) stoppedApplications() (found []Problem) {
+	nodes := map[application][]Gone{}
+	for _, g := range v.Gone {
+		if g.down != (application{}) {
+			nodes[g.down] = append(nodes[g.down], g)
+		}
+	}
+	for app, gone := range nodes {
+		if v.isReportedOtherwise(gone) {
+			continue
+		}
+		var names []string
+		for _, g := range gone {
+			names = append(names, g.Node)
+		}
+		slices.Sort(names)
+		found = append(found, Problem{
+			Kind:  KindMissing,
+			Level: Bad,
+			Nodes: names[:1],
+			Text:  fmt.Sprintf("%s has no node left: %s %s missing", app, list(names), plural(int64(len(names)), "is", "are")),
+			Note:  "missing",
+			Why:   "Its nodes were shut down cleanly, but none has joined the cluster again. A new release may be failing to start.",
+			Fix:   "Read the end of their logs, and start them again or roll back. If they are no longer needed, remove them from discovery.",
+			Run:   command("gonode doctor %s", names[0]),
+			Gone:  true,
+		})
+	}
+	slices.SortFunc(found, func(a, b Problem) int { return slices.Compare(a.Nodes, b.Nodes) })
 	return found
+}
+
+// isReportedOtherwise reports whether the shutdown of an application's nodes, oldest first, has already caused a problem.
+func (v *view) isReportedOtherwise(gone []Gone) bool {
+	last := gone[len(gone)-1]
+	if v.Shortage != nil && v.Shortage.Since.Before(last.Time.Add(restartTime)) {
+		return true
+	}
+	return slices.ContainsFunc(gone, func(g Gone) bool { return v.refuses(g.Node) })
 }

@@ -8,11 +8,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
 var traits = map[string]func(*Node){
 	"@named":  func(n *Node) { n.Named = true },
+	"@listed": func(n *Node) { n.Named = true },
+	"@tool": func(n *Node) {
+		n.Scan.Applications = slices.Insert(n.Scan.Applications, 0, Application{"tool", "1", true})
+	},
 	"@loaded": func(n *Node) { n.Scan.Stopped = []string{"crypto", "shop"} },
 	"@early":  func(n *Node) { n.Scan = nil },
 	"@young":  func(n *Node) { n.Pulses[0].Started = now.Add(-time.Second) },
@@ -26,7 +31,8 @@ var traits = map[string]func(*Node){
 // The first letter of a name is the node's application, or x if it runs none. The words in traits change a node if its name
 // contains them.
 func replay(t *testing.T, steps []string) (r *Membership, at time.Time) {
-	r, running := &Membership{}, map[string]*Node{}
+	r = &Membership{}
+	running, listed := map[string]*Node{}, map[string]bool{}
 	for i, step := range steps {
 		var minute int
 		_, err := fmt.Sscan(step, &minute)
@@ -43,6 +49,7 @@ func replay(t *testing.T, steps []string) (r *Membership, at time.Time) {
 				if i == 0 {
 					running[name].Pulses[0].Started = at.Add(-time.Hour)
 				}
+				listed[name] = strings.Contains(name, "@listed")
 				for word, change := range traits {
 					if strings.Contains(name, word) {
 						change(running[name])
@@ -51,7 +58,7 @@ func replay(t *testing.T, steps []string) (r *Membership, at time.Time) {
 			}
 			running[name].Pulses[0].At = at
 		}
-		r.Update(at, slices.Collect(maps.Values(running)))
+		r.Update(at, slices.Collect(maps.Values(running)), listed)
 		for name := range strings.FieldsSeq(ending) {
 			name, gaveUp := strings.CutSuffix(name, "!")
 			running[name].Ending = map[bool]Ending{false: Stopped, true: GaveUp}[gaveUp]
@@ -74,7 +81,17 @@ func TestLostNodesAreMissingUntilReplaced(t *testing.T) {
 		{"a node with another application doesn't replace it", []string{"0 : a1 a2", "60 : a1", "61 : a1 b1"}, "a2"},
 		{"a new one replaces only one", []string{"0 : a1 a2 a3", "60 : a1", "61 : a1 a4"}, "a3"},
 		{"others that crash and return don't replace it", []string{"0 : a1 a2 a3", "60 : a1", "61 : a1 a2"}, "a3"},
-		{"the replacement came first", []string{"0 : a1 a2", "60 : a1 a2 a3", "65 : a1 a3"}, ""},
+		{"a node is killed after a scale-up", []string{"0 : a1 a2", "60 : a1 a2 a3", "65 : a1 a3", "74 : a1 a3"}, "a2"},
+		{"the replacement came first", []string{"0 : a1 a2", "60 : a1 a2 a3", "65 : a1 a3", "75 : a1 a3"}, ""},
+		{"a listed node can't be replaced", []string{"0 : a1 a2@listed", "60 : a1 a3", "600 : a1 a3"}, "a2@listed"},
+		{"a listed node stays shut down", []string{"0 a2@listed: a1 a2@listed", "1 : a1 a3", "600 : a1 a3"}, "a2@listed"},
+		{"the lost node had started a library", []string{"0 : a1@tool", "1 : ", "2 : a2"}, ""},
+		{"its replacement has started a library", []string{"0 : a1 a2", "1 : a1", "2 : a1 a3@tool"}, ""},
+		{"a job halts", []string{"0 : a1", "1 : a1 a-job", "2 : a1"}, ""},
+		{"a job doesn't hide a crash", []string{"0 : a1 a2", "1 : a1 a2 a-job", "2 : a1 a-job"}, "a2"},
+		{"a replacement has a name of its own", []string{"0 : a1 a2", "1 : a1", "2 : a1 a-new"}, ""},
+		{"that replacement is killed", []string{"0 : a1 a2", "1 : a1", "2 : a1 a-new", "3 : a1", "60 : a1"}, "a-new"},
+		{"the warning after a scale-down ends", []string{"0 a2: a1 a2", "1 : a1", "21 : a1"}, ""},
 		{"the cluster has grown long ago", []string{"0 : a1 a2", "60 : a1 a2 a3", "90 : a1 a3"}, "a2"},
 		{"a cluster that starts", []string{"0 : a1", "1 : a1 a2", "2 : a1 a2 a3", "4 : a1 a3"}, "a2"},
 		{"the replacement crashes, too", []string{"0 : a1 a2", "60 : a1", "61 : a1 a3", "62 : a1"}, "a3"},
@@ -87,13 +104,14 @@ func TestLostNodesAreMissingUntilReplaced(t *testing.T) {
 		{"a shell that was connected from the start leaves", []string{"0 : a1 x1", "2 : a1"}, ""},
 		{"no node runs an application", []string{"0 : x1 x2", "1 : x1 x2 x3", "2 : x1"}, "x2"},
 		{"a runner ends", []string{"0 : a1", "1 a2 b1: a1 a2 b1", "2 : a1", "60 : a1"}, ""},
-		{"blue and green", []string{"0 : a1 a2", "1 : a1 a2 a-green1 a-green2", "2 : a-green1 a-green2"}, ""},
+		{"blue and green", []string{"0 : a1 a2", "1 a1 a2: a1 a2 a-green1 a-green2", "2 : a-green1 a-green2", "15 : a-green1 a-green2"}, ""},
+		{"blue is killed", []string{"0 : a1 a2", "1 : a1 a2 a-green1 a-green2", "2 : a-green1 a-green2", "12 : a-green1 a-green2"}, ""},
 		{"an old node is scaled down", []string{"0 : a1", "60 : a1 a2", "120 a1: a1 a2", "121 : a2", "600 : a2"}, ""},
 		{"a new node is killed", []string{"0 : a1", "60 : a1 a2", "61 : a1"}, "a2"},
 		{"a release gives up during a deployment", []string{"0 : a1", "1 a1!: a1 a2", "2 : a2"}, "a1"},
 		{"a new node that discovery has named is killed", []string{"0 : a1", "1 : a1 x1@named", "2 : a1"}, "x1@named"},
 		{"monitoring begins during a rolling update", []string{"0 a1: a1 a2@young", "1 : a2@young", "7 : a2@young", "60 : a2@young"}, ""},
-		{"the young node succeeds only one", []string{"0 a1 a2: a1 a2 a3@young", "1 : a3@young", "7 : a3@young", "60 : a3@young"}, "a2"},
+		{"the young node succeeds only one", []string{"0 a1 a2: a1 a2 a3@young", "1 : a3@young", "7 : a3@young", "12 : a3@young"}, "a2"},
 		{"a young node hides no crash", []string{"0 : a1 a2@young", "1 : a2@young", "7 : a2@young"}, "a1"},
 		{"a Go node is killed and replaced", []string{"0 : go1@api", "1 : ", "2 : go2@api"}, ""},
 		{"its version didn't tell its program", []string{"0 : go1@old", "1 : ", "2 : go2@api"}, ""},
@@ -109,15 +127,45 @@ func TestLostNodesAreMissingUntilReplaced(t *testing.T) {
 				missing = append(missing, g.Node)
 			}
 		}
-		require.Equal(t, tt.want, strings.Join(missing, " "), tt.name)
+		assert.Equal(t, tt.want, strings.Join(missing, " "), tt.name)
 	}
+}
+
+func TestApplicationWithoutNodesIsOneProblem(t *testing.T) {
+	const shop = "bad: Application a has no node left: a1@listed and a2@listed are missing"
+	for steps, want := range map[string][]string{
+		"0 a1@listed a2@listed: a1@listed a2@listed b1, 1 : b1":           nil,
+		"0 a1@listed a2@listed: a1@listed a2@listed b1, 1 : b1, 2 : b1":   {shop},
+		"0 a1@listed a2@listed: a1@listed a2@listed b1, 1 : b1, 600 : b1": {shop},
+		"0 a1@listed: a1@listed a2@listed b1, 1 : b1, 2 : b1":             {"bad: a2@listed is missing"},
+		"0 a1: a1 b1, 1 : b1, 11 : b1":                                    {"warn: a1 is missing"},
+		"0 a1: a1 b1, 1 b1: b1, 2 : , 3 : ":                               {"bad: Application b has no node left: b1 is missing"},
+		"0 a1: a1, 1 : , 2 : , 3 : b1, 30 : b1":                           nil,
+		"0 : , 1 a1: a1, 2 : , 600 : ":                                    {"bad: Application a has no node left: a1 is missing"},
+		"0 go1@api: go1@api, 1 : , 2 : ":                                  {"bad: Go program go has no node left: go1@api is missing"},
+	} {
+		r, at := replay(t, strings.Split(steps, ", "))
+		var got []string
+		for _, p := range Find(Cluster{Gone: r.Gone(at)}) {
+			got = append(got, p.Level+": "+p.Text)
+		}
+		assert.Equal(t, want, got, steps)
+	}
+
+	r, at := replay(t, []string{"0 a1 a2: a1 a2", "1 : ", "2 : "})
+	refuses := Cluster{Gone: r.Gone(at), Nodes: []Node{{Name: "a2", Missing: "cookie mismatch", Refuses: true}}}
+	require.Equal(t, []string{"a2 is missing"}, texts(Find(refuses)))
+	tooFew := Cluster{Gone: r.Gone(at), Shortage: &Shortage{Required: 1, Since: at.Add(-time.Minute)}}
+	require.Equal(t, []string{"The cluster has too few members: 0 connected, but min_members is 1"}, texts(Find(tooFew)))
+	require.True(t, r.Dismiss("a1"))
+	require.Empty(t, r.Gone(at))
 }
 
 func TestFormerMembersAreLimitedAndCanBeDismissed(t *testing.T) {
 	var r Membership
 	for i := range 10 * maxGone {
 		name := fmt.Sprint("app", i)
-		r.Update(now.Add(time.Duration(i)*time.Hour), []*Node{new(healthyNode(name+"@h", runs(name, "1")))})
+		r.Update(now.Add(time.Duration(i)*time.Hour), []*Node{new(healthyNode(name+"@h", runs(name, "1"), traits["@named"]))}, nil)
 	}
 	gone := r.Gone(now)
 	require.Len(t, gone, maxGone)

@@ -54,6 +54,8 @@ const (
 	KindDiscovery   = "discovery"   // a discovery source is failing
 	KindNoStrategy  = "no_strategy" // gonode run has no discovery strategy
 
+	KindMinMembers = "min_members" // fewer members are connected than this setting requires
+
 	// These kinds are named after the setting that differs between nodes.
 	KindTicks       = "net_ticktime"
 	KindOverlapping = "prevent_overlapping_partitions"

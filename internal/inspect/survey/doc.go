@@ -32,6 +32,8 @@
 //   - A clean shutdown of a Go node looks like a crash if it neither uses package daemon nor has the process cluster_events.
 //   - A node that crashes before it has loaded an application looks like a remote shell, unless discovery lists it by name,
 //     or it has the same role as a member.
+//   - A node is counted for the application that it started last. An additional application on one node is only recognized
+//     as such if another node with the same role runs without it.
 //   - Before OTP 26.2, an idle server without a registered name is shown as proc_lib:init_p/5.
 //   - The checks for open files, memory and memory growth need Linux's /proc.
 //   - A Ra cluster without RabbitMQ is only detected if there has been a leader election since the node started.

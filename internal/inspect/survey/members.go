@@ -34,9 +34,14 @@ func (s *Survey) pulse(ctx context.Context) {
 	defer s.mu.Unlock()
 	s.lastPulse = time.Now()
 	s.updateMembership()
-	for _, n := range s.nodes {
+	var peerNodes []health.Node
+	for name, n := range s.nodes {
 		s.history.Add(&n.Node)
+		if name != s.cfg.Node.Name() { // our own node may be hidden, so its missing connections aren't gaps
+			peerNodes = append(peerNodes, n.Node)
+		}
 	}
+	s.gaps.Update(peerNodes)
 	s.history.Forget(s.lastPulse)
 }
 
@@ -110,7 +115,6 @@ func (s *Survey) update(peers []node.Peer) (others []string) {
 			n.Since = p.Since
 		}
 		n.Hidden, n.creation, now[p.Name] = p.Hidden, p.Creation, n
-		n.Named = s.cfg.Node.Discovery().(*engine.Engine).WasNamed(p.Name)
 		if !p.Hidden && p.Name != s.gateway {
 			others = append(others, p.Name)
 		}
@@ -123,15 +127,31 @@ func (s *Survey) update(peers []node.Peer) (others []string) {
 // updateMembership passes the visible nodes to s.membership, and records those that have left. The caller must hold the
 // lock.
 func (s *Survey) updateMembership() {
+	discovery := s.cfg.Node.Discovery().(*engine.Engine)
 	var visible []*health.Node
 	for _, n := range s.nodes {
+		n.Named = discovery.WasNamed(n.Name)
 		if !n.Hidden {
 			visible = append(visible, &n.Node)
 		}
 	}
-	for _, name := range s.membership.Update(time.Now(), visible) {
+	s.membership.Self = s.cfg.Node.Name()
+	for _, name := range s.membership.Update(time.Now(), visible, listedNodes(discovery)) {
 		s.journal.Add(health.Change{Time: time.Now(), Nodes: []string{name}, Gone: true})
 	}
+}
+
+// listedNodes returns the nodes that are in the latest result of a strategy. It omits those that only other members report.
+func listedNodes(discovery *engine.Engine) map[string]bool {
+	listed := map[string]bool{}
+	for _, status := range discovery.Status() {
+		for _, want := range status.Wants {
+			if want.Source != "mesh" && !want.Missing {
+				listed[status.Node] = true
+			}
+		}
+	}
+	return listed
 }
 
 // queryPulse runs pulseQueries on one node and stores the results. For via, see callerVia. It returns true if the node has

@@ -70,6 +70,7 @@ type Survey struct {
 	gateway    string
 	nodes      map[string]*member
 	membership health.Membership
+	gaps       health.GapTracker
 	history    health.History
 	journal    health.Journal
 	lastRead   time.Time // when a client last read the results
@@ -138,42 +139,71 @@ func (s *Survey) Run(ctx context.Context) {
 			_, _ = box.Receive(ctx)
 		})
 	}
-	s.running.Go(func() { // exits when ctx is done
-		for pulses := 1; ctx.Err() == nil; pulses++ {
-			s.pulse(ctx)
-			if pulses == 1 {
-				close(s.found)
-			}
-			signal(s.updated)
-			pause(ctx, firstInterval, nil) // ignore Wake during this pause, so that a burst of changes causes only one pulse
-			switch {
-			case pulses < health.Confirmations:
-			case s.singleRun:
-				pause(ctx, time.Second-firstInterval, nil)
-			case s.idle():
-				pause(ctx, idleInterval-firstInterval, s.wake)
-			default:
-				pause(ctx, pulseInterval-firstInterval, s.wake)
-			}
-		}
-	})
+	s.running.Go(func() { s.keepPulsing(ctx) }) // exits when ctx is done
 	for evaluated := time.Now(); ctx.Err() == nil; {
-		isUpdated := pause(ctx, firstInterval, s.updated) || time.Since(evaluated) > pulseInterval // a grace period may have ended
-		if isSettled := s.dispatchAll(ctx); isSettled && s.singleRun {
-			return
-		}
-		switch {
-		case !isUpdated || s.singleRun || ctx.Err() != nil:
+		hasResults := pause(ctx, firstInterval, s.updated)
+		isSettled := s.dispatchAll(ctx)
+		if s.singleRun {
+			if isSettled {
+				return
+			}
 			continue
-		case s.cfg.Done != nil:
-			s.cfg.Done()
-		default:
-			c, _, _ := s.Cluster()
-			s.Track(health.Find(c))
 		}
+		isDue := hasResults || time.Since(evaluated) > pulseInterval // a grace period may have ended
+		if !isDue || ctx.Err() != nil {
+			continue
+		}
+		s.assess()
 		evaluated = time.Now()
 		pause(ctx, firstInterval/2, nil) // let more results arrive, so that they are evaluated together
 	}
+}
+
+// keepPulsing runs pulses until ctx is done.
+func (s *Survey) keepPulsing(ctx context.Context) {
+	for pulses := 1; ctx.Err() == nil; pulses++ {
+		s.pulse(ctx)
+		if pulses == 1 {
+			close(s.found)
+		}
+		signal(s.updated)
+		pause(ctx, firstInterval, nil) // ignore Wake during this pause, so that a burst of changes causes only one pulse
+		switch {
+		case pulses < health.Confirmations:
+		case s.singleRun:
+			pause(ctx, time.Second-firstInterval, nil)
+		default:
+			pause(ctx, s.interval()-firstInterval, s.wake)
+		}
+	}
+}
+
+// interval returns the time between two pulses.
+func (s *Survey) interval() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.gaps.IsConfirming(time.Now()):
+		return confirmInterval // often enough to tell one lasting gap from several short ones
+	case time.Since(s.lastRead) > idleAfter:
+		return idleInterval
+	}
+	return pulseInterval
+}
+
+// assess has the current problems tracked.
+func (s *Survey) assess() {
+	s.mu.Lock()
+	if !s.lastPulse.IsZero() {
+		s.updateMembership() // scans and discovery have results between the pulses
+	}
+	s.mu.Unlock()
+	if s.cfg.Done != nil {
+		s.cfg.Done()
+		return
+	}
+	c, _, _ := s.Cluster()
+	s.Track(health.Find(c))
 }
 
 // Members waits until Run or Examine has found the members, or until ctx is done, and returns their names.
@@ -253,15 +283,12 @@ func (s *Survey) Cluster() (health.Cluster, []health.Change, time.Time) {
 	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := health.Cluster{Gone: s.membership.Gone(now), Crashes: s.membership.Crashes(now)}
+	c := health.Cluster{Gone: s.membership.Gone(now), Crashes: s.membership.Crashes(now), Gaps: s.gaps.Gaps()}
 	for _, name := range slices.Sorted(maps.Keys(s.nodes)) {
 		n := s.nodes[name].Node
 		n.Temporary, n.ErrorRate = s.membership.IsTemporary(name), s.cfg.ErrorRate
 		c.Nodes = append(c.Nodes, n)
 	}
-	c.Gaps = health.GapsOf(slices.DeleteFunc(slices.Clone(c.Nodes), func(n health.Node) bool {
-		return n.Name == s.cfg.Node.Name() // our own node may be hidden, so its missing connections aren't gaps
-	}))
 	return c, s.journal.Changes(), s.lastPulse
 }
 

@@ -77,6 +77,9 @@ func TestMissingConnectionsAreReportedAfterGracePeriod(t *testing.T) {
 		}
 		require.Empty(t, gaps())
 		time.Sleep(10 * time.Second)
+		require.Empty(t, gaps(), "the nodes may reconnect")
+		require.Equal(t, confirmInterval, s.interval())
+		time.Sleep(12 * time.Second)
 		require.Equal(t, []health.Gap{{Nodes: []string{a.Name()}, Others: []string{b.Name()}}}, gaps())
 		require.NoError(t, a.Connect(t.Context(), b.Name()))
 		require.Empty(t, gaps())

@@ -1,0 +1,444 @@
+package health
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestEveryOutageIsReportedAndNothingElse generates histories of clusters, and compares the bad problems with what really
+// happened. The exceptions in the episodes are the limits that docs/inspecting.md states.
+func TestEveryOutageIsReportedAndNothingElse(t *testing.T) {
+	for _, mode := range []discoveryMode{listsNames, listsAddresses, listsSeed} {
+		t.Run(string(mode), func(t *testing.T) {
+			t.Parallel()
+			for seed := range uint64(40) {
+				w := newWorld(mode, seed)
+				for range 10 {
+					r := w.runEpisode()
+					require.Empty(t, r.mistake(), "seed %d:\n%s", seed, strings.Join(w.story, "\n"))
+				}
+			}
+		})
+	}
+}
+
+type discoveryMode string
+
+const (
+	listsNames     discoveryMode = "names"     // a node is listed until the operator removes it, as in a file
+	listsAddresses discoveryMode = "addresses" // a node is listed while it is ready, as in DNS
+	listsSeed      discoveryMode = "seed"      // only one node is listed
+)
+
+// A world is a simulated cluster, and the node that monitors it.
+type world struct {
+	mode   discoveryMode
+	random *rand.Rand
+	now    time.Time
+	story  []string
+
+	groups []*group
+	nodes  map[string]*Node // the connected ones
+	listed map[string]bool
+	named  map[string]bool      // all that were ever listed
+	seen   map[string]time.Time // when each listed node was last connected
+	serial int
+
+	membership Membership
+	problems   []Problem // the bad ones
+	warnings   int
+	result     *result
+}
+
+// A group is the nodes that should run one application.
+type group struct {
+	application string
+	isGo        bool
+	names       []string
+	changed     time.Time // when a node last joined
+}
+
+// result is what was reported during an episode.
+type result struct {
+	episode string
+	limit   bool // the manual says that this episode may be misjudged: a false page, or an incident that ends early
+
+	isOutage    bool
+	mayPage     bool // a node has crashed, although there was no outage
+	paged       bool
+	missed      bool // the outage wasn't bad within a minute
+	interrupted bool // its incident ended before the repair
+	repeated    bool // it caused several incidents at once
+	unsolved    bool
+}
+
+func (r result) mistake() string {
+	switch {
+	case r.missed:
+		return "missed"
+	case r.unsolved:
+		return "unsolved"
+	case r.repeated:
+		return "repeated"
+	case r.limit:
+		return ""
+	case r.interrupted:
+		return "interrupted"
+	case r.paged && !r.isOutage && !r.mayPage:
+		return "false page"
+	}
+	return ""
+}
+
+func newWorld(mode discoveryMode, seed uint64) *world {
+	w := &world{
+		mode: mode, random: rand.New(rand.NewPCG(seed, 0)), now: now, result: &result{},
+		nodes: map[string]*Node{}, listed: map[string]bool{}, named: map[string]bool{}, seen: map[string]time.Time{},
+	}
+	w.membership.Self = "pager@h"
+	w.connect("pager@h", &group{application: "pager", isGo: true})
+	w.groups = []*group{{application: "shop"}}
+	if w.flip() {
+		w.groups = append(w.groups, &group{application: "worker", isGo: w.flip()})
+	}
+	monitorsFirst := w.flip()
+	if monitorsFirst {
+		w.wait(time.Minute)
+	}
+	for _, g := range w.groups {
+		for range 1 + w.random.IntN(4) {
+			w.add(g)
+		}
+	}
+	if !monitorsFirst {
+		w.now = w.now.Add(time.Hour)
+	}
+	w.wait(deployTime + time.Minute)
+	return w
+}
+
+func (w *world) flip() bool { return w.random.IntN(2) == 0 }
+
+func (w *world) pick(durations ...time.Duration) time.Duration {
+	return durations[w.random.IntN(len(durations))]
+}
+
+func (w *world) tell(format string, arguments ...any) {
+	w.story = append(w.story, w.now.Sub(now).String()+" "+fmt.Sprintf(format, arguments...))
+}
+
+// wait lets time pass. Like a survey, it looks at the cluster less often when nothing happens.
+func (w *world) wait(d time.Duration) {
+	for passed := time.Duration(0); passed < d; {
+		step := 5 * time.Second
+		if passed >= time.Minute {
+			step = 30 * time.Second
+		}
+		passed += step
+		w.now = w.now.Add(step)
+		w.observe()
+	}
+}
+
+// observe finds the current problems, as packages survey and admin do.
+func (w *world) observe() {
+	if w.mode == listsSeed && len(w.groups[0].names) > 0 {
+		w.listed = map[string]bool{w.groups[0].names[0]: true}
+	}
+	maps.Copy(w.named, w.listed)
+	var c Cluster
+	for name, n := range w.nodes {
+		n.Named = w.named[name]
+		if !n.IsSilent() {
+			n.Pulses[0].At = w.now
+		}
+		c.Nodes = append(c.Nodes, *n)
+	}
+	maps.DeleteFunc(w.seen, func(name string, _ time.Time) bool { return !w.listed[name] })
+	for name := range w.listed {
+		if w.nodes[name] != nil || w.seen[name].IsZero() {
+			w.seen[name] = w.now
+		} else if w.now.Sub(w.seen[name]) >= restartTime {
+			c.Nodes = append(c.Nodes, Node{Name: name, Missing: "connection refused"})
+		}
+	}
+	w.membership.Update(w.now, slices.Collect(maps.Values(w.nodes)), w.listed)
+	c.Gone = w.membership.Gone(w.now)
+	v := newView(c)
+	all := slices.Concat(silentRule.find(v), missing(v))
+	w.problems = slices.DeleteFunc(slices.Clone(all), func(p Problem) bool { return p.Level != Bad })
+	w.warnings = len(all) - len(w.problems)
+	if len(w.problems) > 0 && !w.result.paged {
+		w.result.paged = true
+		w.tell("  paged: %q", texts(w.problems))
+	}
+}
+
+func (w *world) newName(role string) string {
+	w.serial++
+	if w.mode == listsAddresses {
+		return fmt.Sprintf("%s@10.0.0.%d", role, w.serial)
+	}
+	return fmt.Sprintf("%s%d@h", role, w.serial)
+}
+
+// connect starts a node that runs the application of g.
+func (w *world) connect(name string, g *group) {
+	w.tell("  %s starts", name)
+	n := healthyNode(name)
+	n.Pulses = []Pulse{{At: w.now, Started: w.now}}
+	switch {
+	case g.isGo:
+		n.Foreign = true
+		n.Program = g.application
+	case g.application != "":
+		runs(g.application, "1")(&n)
+		runs("ecto", "1")(&n)
+	}
+	w.nodes[name] = &n
+}
+
+// start starts a member of g, and has discovery list it.
+func (w *world) start(name string, g *group) {
+	w.connect(name, g)
+	w.listed[name] = true
+	g.changed = w.now
+}
+
+func (w *world) add(g *group) (name string) {
+	name = w.newName(g.application)
+	g.names = append(g.names, name)
+	w.start(name, g)
+	return name
+}
+
+// remove tells discovery that a node is no longer wanted.
+func (w *world) remove(name string, g *group) {
+	g.names = slices.DeleteFunc(g.names, func(other string) bool { return other == name })
+	delete(w.listed, name)
+}
+
+// end ends a node. An orchestrator stops listing it a little later.
+func (w *world) end(name string, how Ending) {
+	w.tell("  %s ends %s", name, how)
+	w.nodes[name].Ending = how
+	delete(w.nodes, name)
+	w.wait(5 * time.Second)
+	if w.mode == listsAddresses {
+		delete(w.listed, name)
+	}
+}
+
+// replace starts a node for one that has ended, under the same name or a new one.
+func (w *world) replace(name string, g *group, keepsName bool) {
+	if keepsName {
+		w.start(name, g)
+		return
+	}
+	w.add(g)
+	w.remove(name, g)
+}
+
+func (w *world) anyNode(g *group) string { return g.names[w.random.IntN(len(g.names))] }
+
+// outage checks that there is one incident within a minute, and that it lasts until the caller repairs the cluster.
+func (w *world) outage() {
+	w.result.isOutage = true
+	w.wait(55 * time.Second)
+	w.result.missed = !w.result.paged
+	for range 1 + w.random.IntN(30) {
+		w.result.interrupted = w.result.interrupted || len(w.problems) == 0
+		w.result.repeated = w.result.repeated || len(w.problems) > 1
+		w.now = w.now.Add(time.Minute)
+		w.observe()
+	}
+}
+
+var episodes = map[string]func(*world, *group){
+	"rolling update":            (*world).rollingUpdate,
+	"rolling update with surge": (*world).surge,
+	"surge that kills":          (*world).surgeThatKills,
+	"scale up":                  func(w *world, g *group) { w.add(g) },
+	"scale down":                (*world).scaleDown,
+	"job":                       (*world).job,
+	"job named like a member":   (*world).jobNamedLikeMember,
+	"shell":                     (*world).shell,
+	"kill":                      (*world).kill,
+	"kill after a scale-up":     (*world).killAfterScaleUp,
+	"kill during a job":         (*world).killDuringJob,
+	"hang":                      (*world).hang,
+	"failed deployment":         (*world).failedDeployment,
+	"rollback":                  (*world).rollback,
+}
+
+// runEpisode lets something happen to one application. Afterwards, the cluster is whole, and no incident may remain.
+func (w *world) runEpisode() result {
+	names := slices.Sorted(maps.Keys(episodes))
+	name := names[w.random.IntN(len(names))]
+	g := w.groups[w.random.IntN(len(w.groups))]
+	w.tell("%s of %s", name, g.application)
+	w.result = &result{episode: name}
+	episodes[name](w, g)
+	w.wait(45 * time.Second)
+	if w.result.limit {
+		w.wait(deployTime)
+	}
+	w.result.unsolved = len(w.problems) > 0
+	pause := w.pick(time.Minute, 5*time.Minute, 2*deployTime)
+	w.wait(pause)
+	if pause == 2*deployTime && w.warnings > 0 {
+		w.result.unsolved = true
+	}
+	return *w.result
+}
+
+func (w *world) rollingUpdate(g *group) {
+	keepsNames := w.flip()
+	for _, name := range slices.Clone(g.names) {
+		w.end(name, Stopped)
+		w.wait(w.pick(5*time.Second, 30*time.Second))
+		w.replace(name, g, keepsNames)
+		w.wait(20 * time.Second)
+	}
+}
+
+func (w *world) surge(g *group) { w.surgeEnding(g, Stopped) }
+
+func (w *world) surgeThatKills(g *group) {
+	w.result.limit = w.mode == listsSeed // nothing tells this from a scale-up and a crash
+	w.surgeEnding(g, "")
+}
+
+func (w *world) surgeEnding(g *group, how Ending) {
+	for batch := range slices.Chunk(slices.Clone(g.names), 1+w.random.IntN(3)) {
+		for range batch {
+			w.add(g)
+		}
+		w.wait(20 * time.Second)
+		for _, name := range batch {
+			w.remove(name, g)
+			w.wait(10 * time.Second)
+			w.end(name, how)
+		}
+	}
+}
+
+func (w *world) scaleDown(g *group) {
+	if len(g.names) > 1 {
+		name := w.anyNode(g)
+		w.end(name, Stopped)
+		w.remove(name, g)
+		w.wait(startTime) // a node that joined sooner would count as a replacement
+	}
+}
+
+// visit runs a node that discovery doesn't list, and that ends with halt.
+func (w *world) visit(name string, g *group, stay time.Duration) {
+	w.connect(name, g)
+	w.wait(stay)
+	w.end(name, "")
+}
+
+func (w *world) job(*group) {
+	shop := w.groups[0]
+	stay := w.pick(20*time.Second, 5*time.Minute, time.Hour)
+	if w.mode == listsSeed || len(shop.names) == 1 { // it may be a member that discovery doesn't list
+		w.result.limit = stay > deployTime
+	}
+	w.visitOrDismiss(w.newName("backfill"), shop, stay)
+}
+
+func (w *world) jobNamedLikeMember(*group) {
+	shop := w.groups[0]
+	w.result.limit = w.mode == listsSeed || len(shop.names) == 1
+	w.visitOrDismiss(w.newName("shop"), shop, w.pick(20*time.Second, 5*time.Minute))
+}
+
+// visitOrDismiss is like visit, but dismisses the job if it was taken for a member, as the manual says.
+func (w *world) visitOrDismiss(name string, g *group, stay time.Duration) {
+	w.visit(name, g, stay)
+	if w.result.limit {
+		w.membership.Dismiss(name)
+	}
+}
+
+func (w *world) shell(*group) {
+	w.visit(w.newName("remsh"), &group{}, w.pick(20*time.Second, time.Hour))
+}
+
+// mayBeDeployment reports whether counts can't tell a crash from a step of a deployment.
+func (w *world) mayBeDeployment(g *group) bool {
+	return w.mode != listsNames && w.now.Sub(g.changed) <= deployTime
+}
+
+func (w *world) kill(g *group) {
+	w.result.limit = w.mayBeDeployment(g)
+	name := w.anyNode(g)
+	w.end(name, "")
+	w.outage()
+	w.replace(name, g, w.flip())
+}
+
+func (w *world) killAfterScaleUp(g *group) {
+	w.add(g)
+	w.wait(w.pick(10*time.Second, 5*time.Minute, 15*time.Minute))
+	w.kill(g)
+}
+
+func (w *world) killDuringJob(*group) {
+	shop := w.groups[0]
+	w.result.limit = w.mode == listsSeed || len(shop.names) == 1 || w.mayBeDeployment(shop)
+	job, name := w.newName("backfill"), w.anyNode(shop)
+	w.connect(job, shop)
+	w.wait(time.Minute)
+	w.end(name, "")
+	w.wait(time.Minute)
+	w.nodes[job].Ending = Stopped
+	delete(w.nodes, job)
+	w.outage()
+	w.replace(name, shop, w.flip())
+}
+
+func (w *world) hang(g *group) {
+	name := w.anyNode(g)
+	n := w.nodes[name]
+	w.result.limit = w.mode != listsNames && w.now.Sub(n.started()) <= deployTime // it may be a release that is rolled back
+	n.Pulses = append(n.Pulses, Pulse{Silent: true}, Pulse{Silent: true})
+	w.wait(time.Minute)
+	w.end(name, "")
+	w.outage()
+	w.replace(name, g, w.flip())
+}
+
+// failedDeployment shuts down all nodes of an application, and starts a release that can't boot.
+func (w *world) failedDeployment(g *group) {
+	names := slices.Clone(g.names)
+	for _, name := range names {
+		w.end(name, Stopped)
+	}
+	if len(w.groups) == 1 || w.listed[names[0]] {
+		w.outage()
+	} else {
+		w.wait(15 * time.Minute) // this can't be told from an application that was retired
+	}
+	keepsNames := w.flip()
+	for _, name := range names {
+		w.replace(name, g, keepsNames)
+	}
+}
+
+func (w *world) rollback(g *group) {
+	w.result.mayPage = true
+	w.result.limit = w.mode == listsSeed
+	name := w.add(g)
+	w.wait(15 * time.Second)
+	w.end(name, []Ending{"", GaveUp}[w.random.IntN(2)])
+	w.remove(name, g)
+}

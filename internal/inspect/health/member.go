@@ -1,0 +1,161 @@
+package health
+
+import (
+	"slices"
+	"time"
+)
+
+// Ending describes how a node terminated. It is empty if the node simply disappeared, for example because it was killed.
+type Ending string
+
+// The values of Ending.
+const (
+	Stopped Ending = "stopped" // a clean shutdown, as during a deployment
+	GaveUp  Ending = "gave_up" // a permanent application or a Go program has failed
+)
+
+// Gone describes a former member of the cluster.
+type Gone struct {
+	Node     string    `json:"node"`
+	Time     time.Time `json:"time"` // when it was lost
+	Ending   Ending    `json:"ending,omitempty"`
+	Overdue  bool      `json:"overdue,omitempty"` // it should be back by now
+	Unneeded bool      `json:"excused,omitempty"` // it isn't expected back
+
+	down application // set if the node was shut down, and its application has had no node for longer than a restart takes
+}
+
+// member is what a Membership knows about a node name. It lasts across restarts of the node.
+type member struct {
+	node    *Node // the latest incarnation
+	role    string
+	started time.Time // when the first incarnation started; zero if unknown
+	joined  time.Time // zero if it was already running when monitoring began
+	listed  bool      // discovery lists it by name now
+	crashes []time.Time
+
+	applications []application // those that it has started, the main one first; nil for a shell
+	application  application   // the one that it is counted for
+
+	visitor     bool    // it is a job or a shell
+	mayBoot     bool    // it seems to be a visitor, but may be a member that hasn't finished starting
+	placed      bool    // it has taken the place of a lost node
+	added       bool    // its place didn't exist when monitoring began
+	standsInFor *member // see Membership.findStandIn
+
+	departure
+}
+
+// departure describes how a member has left. It is zero while the member is present.
+type departure struct {
+	left       time.Time
+	ending     Ending
+	wasListed  bool      // discovery listed it by name until it left
+	wasLast    bool      // no application has run since it left
+	downSince  time.Time // when the last node of its application was shut down, if the application is still expected
+	excused    bool      // it isn't expected back
+	hasStandIn bool
+}
+
+// newMember returns a member that has just joined. former is an earlier node with the same name that was excused, or nil.
+func newMember(name string, now time.Time, former *member) *member {
+	m := &member{role: Role(name), joined: now, visitor: true, added: true}
+	if former != nil {
+		m.crashes = former.crashes
+		m.visitor = former.visitor
+	}
+	return m
+}
+
+// observe records the latest results of a node that is present. began is when monitoring began.
+func (m *member) observe(n *Node, began time.Time) {
+	m.node = n
+	m.departure = departure{}
+	if applications := applicationsOf(n, m.role); applications != nil {
+		m.applications = applications
+	}
+	if m.started.IsZero() {
+		m.started = n.started()
+	}
+	if m.started.IsZero() && n.isGo() { // it doesn't use package observe
+		m.started = n.Since
+	}
+	startedEarlier := !m.started.IsZero() && !m.started.After(began)
+	if startedEarlier || m.joined.Equal(began) {
+		m.joined = time.Time{}
+		m.added = false
+	}
+}
+
+// leave records that the node has left.
+func (m *member) leave(now time.Time) {
+	if m.visitor && m.standsInFor != nil { // it leaves fewer nodes behind than the application had
+		m.takePlaceOf(m.standsInFor)
+	}
+	if m.node.Ending == GaveUp { // a job doesn't end like this
+		m.visitor = false
+	}
+	m.departure = departure{left: now, ending: m.node.Ending, wasListed: m.listed, excused: m.visitor}
+	if m.ending == Stopped {
+		return
+	}
+	if !m.visitor || m.mayBoot {
+		m.crashes = append(recent(m.crashes, min(len(m.crashes), maxGone)), now)
+	}
+}
+
+// takePlaceOf counts m instead of a lost node.
+func (m *member) takePlaceOf(lost *member) {
+	m.visitor = false
+	m.placed = true
+	m.added = lost.added
+	m.standsInFor = nil
+	m.crashes = slices.Concat(lost.crashes, m.crashes)
+	lost.crashes = nil
+	lost.excused = true
+}
+
+func (m *member) isPresent() bool { return m.left.IsZero() }
+
+// isNewAt reports whether m wasn't yet part of its application's count at the given time.
+func (m *member) isNewAt(t time.Time) bool { return !m.placed && t.Sub(m.joined) < deployTime }
+
+// hasFailed reports whether a lost node is known to have hung or failed, and wasn't just killed.
+func (m *member) hasFailed() bool { return m.ending == GaveUp || m.node.IsSilent() }
+
+// joinedAfterLossOf reports whether m joined after the lost node had left or stopped responding.
+func (m *member) joinedAfterLossOf(lost *member) bool {
+	if last, ok := lost.node.Latest(); ok && lost.node.IsSilent() {
+		return m.joined.After(last.At)
+	}
+	return !m.joined.Before(lost.left)
+}
+
+// joinedInTimeFor reports whether m joined soon enough to replace a node that was shut down. Otherwise, the application has
+// shrunk and grown again.
+func (m *member) joinedInTimeFor(stopped *member) bool {
+	return m.joined.Sub(stopped.left) <= startTime
+}
+
+// describe returns what is reported about a lost node.
+func (m *member) describe(now time.Time) Gone {
+	g := Gone{Node: m.node.Name, Time: m.left, Ending: m.ending}
+	switch {
+	case m.excused:
+		g.Unneeded = true
+	case m.ending != Stopped:
+		g.Unneeded = m.hasStandIn
+		g.Overdue = !m.hasStandIn
+	case !m.downSince.IsZero() && now.Sub(m.downSince) >= restartTime:
+		g.Overdue = true
+		g.down = m.application
+	case now.Sub(m.left) < deployTime: // it may be restarting
+	case m.listed:
+		g.Overdue = true
+	case m.added || m.hasStandIn:
+		g.Unneeded = true
+	default:
+		g.Overdue = true
+	}
+	return g
+}

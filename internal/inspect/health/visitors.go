@@ -1,0 +1,137 @@
+package health
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// sortOutVisitors decides which of the present nodes are jobs or shells, whose departure isn't reported.
+func (r *Membership) sortOutVisitors(now time.Time) {
+	hasApplications := r.hasErlangApplication()
+	for _, m := range slices.SortedFunc(maps.Values(r.present), byArrival) {
+		if m.visitor && m.standsInFor != nil && now.Sub(m.joined) >= deployTime {
+			m.takePlaceOf(m.standsInFor)
+		}
+		switch {
+		case m.node.Opaque: // nothing shows whether such a node has crashed, or what replaces it
+			m.visitor = true
+		case m.node.Named, m.node.isGo(): // a Go program that has finished shuts down cleanly, so it needs no exception
+			m.visitor = false
+		case m.applications == nil:
+			m.visitor = m.isShell(hasApplications)
+		case m.visitor:
+			m.visitor = r.isJob(m, now)
+		}
+	}
+	for _, m := range r.present {
+		m.mayBoot = m.visitor && r.mayBoot(m)
+	}
+}
+
+// isShell reports whether a node that runs no application is a visitor. In a cluster without applications, only those that
+// were added later are.
+func (m *member) isShell(hasApplications bool) bool {
+	if !m.joined.IsZero() && !m.placed {
+		return true
+	}
+	isBooting := m.node.Scan == nil || len(m.node.Scan.Starting) > 0
+	return hasApplications && !isBooting && m.node.outcome([]Query{QueryApplications}).State == Done
+}
+
+// isJob reports whether a node that runs an application, but that discovery has never listed by name, is a visitor.
+func (r *Membership) isJob(m *member, now time.Time) bool {
+	if m.joined.IsZero() || !r.hasOtherApplication(r.all) {
+		return false
+	}
+	hasStayed := now.Sub(m.joined) >= deployTime
+	if r.isListedInFull(m.application) {
+		return !hasStayed || !r.isNamedLikeAnother(m)
+	}
+	return !hasStayed && !r.isNamedLikeAnother(m)
+}
+
+// isListedInFull reports whether discovery would list a new member that runs the application: it has listed all the others
+// by name, and they are more than a single seed.
+func (r *Membership) isListedInFull(app application) bool {
+	named := 0
+	for m := range r.all {
+		if m.application != app || m.visitor || m.excused {
+			continue
+		}
+		if !m.node.Named {
+			return false
+		}
+		named++
+	}
+	return named > 1
+}
+
+// isNamedLikeAnother reports whether m has the role of a member, or of another present node that runs an application.
+func (r *Membership) isNamedLikeAnother(m *member) bool {
+	for other := range r.all {
+		if other == m || other.role != m.role {
+			continue
+		}
+		if !other.visitor {
+			return true
+		}
+		if other.isPresent() && other.applications != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// mayVisitorStandIn reports whether a node that seems to be a visitor may have come to replace the lost node.
+func (r *Membership) mayVisitorStandIn(m, lost *member) bool {
+	if !m.runs(lost.application) {
+		return false
+	}
+	if m.role != lost.role && r.isListedInFull(lost.application) {
+		return false
+	}
+	if lost.ending == Stopped {
+		return m.joinedInTimeFor(lost)
+	}
+	return m.joinedAfterLossOf(lost)
+}
+
+// mayBoot reports whether a visitor could be a member that hasn't finished starting. If it keeps crashing, that is reported.
+func (r *Membership) mayBoot(m *member) bool {
+	if m.node.Opaque {
+		return false
+	}
+	for _, other := range r.present {
+		if !other.visitor && other.role == m.role {
+			return true
+		}
+	}
+	return m.applications == nil && m.node.hasLoadedApplication()
+}
+
+// hasLoadedApplication reports whether the node has an application of its own that isn't running yet.
+func (n *Node) hasLoadedApplication() bool {
+	return n.Scan != nil && slices.ContainsFunc(slices.Concat(n.Scan.Starting, n.Scan.Stopped), func(name string) bool {
+		return !slices.Contains(standardApplications, name)
+	})
+}
+
+// hasErlangApplication reports whether a present node runs an OTP application of its own.
+func (r *Membership) hasErlangApplication() bool {
+	for _, m := range r.present {
+		if m.applications != nil && !m.node.Foreign {
+			return true
+		}
+	}
+	return false
+}
+
+// IsTemporary reports whether a node is a shell or a script that connected after monitoring began.
+func (r *Membership) IsTemporary(name string) bool {
+	m := r.present[name]
+	if m == nil || !m.visitor || m.joined.IsZero() || m.node.Scan == nil {
+		return false
+	}
+	return len(applications([]*Node{m.node})) == 0 && m.applications == nil && r.hasErlangApplication()
+}
