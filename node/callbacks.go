@@ -63,13 +63,14 @@ func openConn(ctx context.Context, log *slog.Logger, name string, open func() (n
 	err := runCallback(ctx, log, name, func() error {
 		defer close(opened)
 		nc, err := open()
-		if err == nil && isNil(nc) {
+		if err != nil {
+			return err
+		}
+		if isNil(nc) {
 			return errors.New(name + " returned neither a connection nor an error")
 		}
-		if err == nil {
-			opened <- nc
-		}
-		return err
+		opened <- nc
+		return nil
 	})
 	if err != nil {
 		go func() { // exits when open returns
@@ -85,7 +86,10 @@ func openConn(ctx context.Context, log *slog.Logger, name string, open func() (n
 // isNil reports whether v is nil or holds a nil pointer.
 func isNil(v any) bool {
 	value := reflect.ValueOf(v)
-	return !value.IsValid() || value.Kind() == reflect.Pointer && value.IsNil()
+	if !value.IsValid() {
+		return true
+	}
+	return value.Kind() == reflect.Pointer && value.IsNil()
 }
 
 // safeListener wraps Config.Listener. Accept returns after Close, even if the underlying listener stays blocked.

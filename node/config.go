@@ -303,10 +303,27 @@ func (c Config) complete() (Config, error) {
 		// libcluster 1.0 uses the first name. The second is an alias that is easier to type in Erlang.
 		c.EventNames = []string{"Elixir.Cluster.Events", "cluster_events"}
 	}
+	if err := c.completeEPMD(); err != nil {
+		return c, err
+	}
+	c.completeLimits()
+	c.Flags = cmp.Or(c.Flags, dist.Visible)
+	if c.Hidden {
+		c.Flags &^= dist.FlagPublished
+	}
+	c.completeDialing()
+	if err := c.checkPatterns(); err != nil {
+		return c, err
+	}
+	return c.withCookie()
+}
+
+// completeEPMD takes epmd's port and addresses from the environment, unless they are set.
+func (c *Config) completeEPMD() error {
 	if env := os.Getenv("ERL_EPMD_PORT"); c.EPMDPort == 0 && env != "" {
 		port, err := input.Port(env)
 		if err != nil {
-			return c, fmt.Errorf("ERL_EPMD_PORT is %q: %w", env, err)
+			return fmt.Errorf("ERL_EPMD_PORT is %q: %w", env, err)
 		}
 		c.EPMDPort = port
 	}
@@ -314,6 +331,11 @@ func (c Config) complete() (Config, error) {
 	if len(c.EPMDAddresses) == 0 {
 		c.EPMDAddresses = epmd.SplitAddresses(os.Getenv("ERL_EPMD_ADDRESS"))
 	}
+	return nil
+}
+
+// completeLimits fills in the default timeouts and limits.
+func (c *Config) completeLimits() {
 	c.TickTime = cmp.Or(c.TickTime, DefaultTickTime)
 	c.SetupTime = cmp.Or(c.SetupTime, DefaultSetupTime)
 	if !c.Hidden {
@@ -327,25 +349,30 @@ func (c Config) complete() (Config, error) {
 	c.drainTime = cmp.Or(c.drainTime, defaultDrainTime)
 	c.maxMailbox = cmp.Or(c.maxMailbox, maxMailbox)
 	c.maxUnread = cmp.Or(c.maxUnread, memory.Part(4, maxUnread))
-	c.Flags = cmp.Or(c.Flags, dist.Visible)
-	if c.Hidden {
-		c.Flags &^= dist.FlagPublished
-	}
+}
+
+// completeDialing fills in the default ways to find and dial other nodes.
+func (c *Config) completeDialing() {
 	if c.Dial == nil {
 		c.Dial = c.hosts.Dial
 	}
-	if c.Resolve == nil && (c.EPMD != epmd.None || c.NamedBy != "") {
+	peersUseEPMD := c.EPMD != epmd.None || c.NamedBy != "" // NamedBy only turns off this node's own registration
+	if c.Resolve == nil && peersUseEPMD {
 		c.usesEPMD = true
 		c.Resolve = ResolveEPMD(epmd.Client{Port: c.EPMDPort, Timeout: c.SetupTime})
 	}
+}
+
+// checkPatterns checks the syntax of the patterns in c.Permissions.
+func (c *Config) checkPatterns() error {
 	for _, p := range c.Permissions {
 		for _, pattern := range slices.Concat(p.Nodes, p.Functions) {
 			if _, err := path.Match(pattern, ""); err != nil {
-				return c, fmt.Errorf("permission pattern %q: %w", pattern, err)
+				return fmt.Errorf("permission pattern %q: %w", pattern, err)
 			}
 		}
 	}
-	return c.withCookie()
+	return nil
 }
 
 // withCookie looks up the cookie as erl does, and checks that it has at most 255 characters, all in Latin-1.
@@ -417,18 +444,26 @@ func CheckListen(spec string) error {
 	return err
 }
 
+var errListenSyntax = errors.New("want host:port or host:first-last, such as 127.0.0.1:0 or :9100-9105")
+
 func parseListen(spec string) (host string, first, last int, err error) {
 	host, ports, err := net.SplitHostPort(spec)
+	if err != nil {
+		return "", 0, 0, errListenSyntax
+	}
 	from, to, isRange := strings.Cut(ports, "-")
 	if !isRange {
 		to = from
 	}
-	first, err1 := strconv.Atoi(from)
-	last, err2 := strconv.Atoi(to)
-	if cmp.Or(err, err1, err2) != nil || first < 0 || last > 65535 || first > last {
-		err = errors.New("want host:port or host:first-last, such as 127.0.0.1:0 or :9100-9105")
+	first, firstErr := strconv.Atoi(from)
+	last, lastErr := strconv.Atoi(to)
+	if firstErr != nil || lastErr != nil {
+		return "", 0, 0, errListenSyntax
 	}
-	return host, first, last, err
+	if first < 0 || first > last || last > 65535 {
+		return "", 0, 0, errListenSyntax
+	}
+	return host, first, last, nil
 }
 
 // defaultListenHost returns the host to listen on if Listen is empty. If the host part of the node's name is an IP

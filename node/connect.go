@@ -140,12 +140,14 @@ func connectedOnly(ctx context.Context) bool { return ctx.Value(noConnect{}) != 
 func (n *Node) connection(ctx context.Context, name gen.Atom) (*peers.Conn, error) {
 	c := n.peers.Conn(name)
 	switch {
-	case c != nil && (c.Claimed() || connectedOnly(ctx)):
+	case c != nil && c.Claimed():
 		return c, nil
-	case connectedOnly(ctx):
+	case !connectedOnly(ctx):
+		return n.connect(ctx, name) // which also claims an existing connection
+	case c == nil:
 		return nil, gen.ErrNoConnection
 	}
-	return n.connect(ctx, name)
+	return c, nil
 }
 
 // connHandler implements peers.Processes.
@@ -233,7 +235,8 @@ func (n *Node) dialStages(ctx context.Context, e *ConnectError, host string, sha
 		return err
 	}
 
-	e.Stage, e.Address = StageConnect, address
+	e.Stage = StageConnect
+	e.Address = address
 	dialing, done := context.WithTimeout(ctx, n.cfg.SetupTime)
 	defer done()
 	nc, err := n.cfg.Dial(dialing, address)
@@ -287,7 +290,10 @@ func (n *Node) isOwnListener(nc net.Conn) bool {
 	remote, _ := nc.RemoteAddr().(*net.TCPAddr)
 	local, _ := nc.LocalAddr().(*net.TCPAddr)
 	own, _ := n.Addr().(*net.TCPAddr)
-	if remote == nil || local == nil || own == nil || remote.Port != own.Port || !remote.IP.Equal(local.IP) {
+	if remote == nil || local == nil || own == nil {
+		return false
+	}
+	if remote.Port != own.Port || !remote.IP.Equal(local.IP) {
 		return false
 	}
 	return own.IP.IsUnspecified() || own.IP.Equal(remote.IP)
@@ -333,7 +339,10 @@ const lookupTime = time.Second
 // fallbackIP returns a node's last known IP address if the attempt to connect failed because DNS is unavailable.
 // Otherwise, it returns "".
 func (n *Node) fallbackIP(ctx context.Context, failed *ConnectError) string {
-	if n.peers == nil || failed.Err == nil || failed.Stage != StageAddress && failed.Stage != StageConnect {
+	if n.peers == nil || failed.Err == nil {
+		return ""
+	}
+	if failed.Stage != StageAddress && failed.Stage != StageConnect { // the stages that use DNS
 		return ""
 	}
 	last := n.peers.LastIP(gen.Atom(failed.Node))

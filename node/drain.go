@@ -67,7 +67,10 @@ func (n *Node) streamDeadline(ctx context.Context) (time.Time, bool) {
 	if limit == 0 {
 		return time.Now().Add(time.Until(deadline) / 4), limited
 	}
-	at := n.drainBegan.Add(min(limit, cmp.Or(n.cfg.DrainTime, limit)))
+	if n.cfg.DrainTime != 0 {
+		limit = min(limit, n.cfg.DrainTime)
+	}
+	at := n.drainBegan.Add(limit)
 	if latest := deadline.Add(-interruptTime); limited && latest.Before(at) {
 		at = latest
 	}

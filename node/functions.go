@@ -86,40 +86,16 @@ func WithTraceLabel(ctx context.Context, label any) context.Context {
 func (n *Node) exportBuiltins() error {
 	for module, functions := range map[string]map[string]any{
 		"code": {
-			"ensure_loaded": func(module gen.Atom) etf.Tuple {
-				if n.exports.Has(module) || n.defaults.Has(module) {
-					return etf.Tuple{gen.Atom("module"), module}
-				}
-				reason := gen.Atom("nofile")
-				// A remote shell asks for one of these modules and prints the reason, so make the reason an explanation.
-				if module == "shell" || module == "iex" || module == "Elixir.IEx" {
-					reason = "a Go node has no shell"
-				}
-				return etf.Tuple{gen.Atom("error"), reason}
-			},
-			"is_loaded": func(module gen.Atom) any {
-				if n.exports.Has(module) || n.defaults.Has(module) {
-					return etf.Tuple{gen.Atom("file"), etf.List{}}
-				}
-				return false
-			},
-			"load_binary": func(_, _, _ any) etf.Tuple { return etf.Tuple{gen.Atom("error"), gen.Atom("badfile")} },
+			"ensure_loaded": n.ensureLoaded,
+			"is_loaded":     n.isLoaded,
+			"load_binary":   func(_, _, _ any) etf.Tuple { return etf.Tuple{gen.Atom("error"), gen.Atom("badfile")} },
 		},
 		"erlang": {
-			"function_exported": func(module, function gen.Atom, arity int) bool {
-				return n.findBuiltin(module, function, arity) != nil || n.exports.Find(module, function, arity) != nil
-			},
-			"node":  func() gen.Atom { return n.name },
-			"nodes": n.visibleNodes,
-			"whereis": func(name gen.Atom) any {
-				pid, ok := n.processes.Whereis(name)
-				// Hide our imitation of global_name_server, because it can't register global names.
-				if !ok || name == protected.GlobalNameServer && pid == n.ergo.PID() {
-					return gen.Atom("undefined")
-				}
-				return pid
-			},
-			"is_process_alive": n.processes.Exists,
+			"function_exported": n.functionExported,
+			"node":              func() gen.Atom { return n.name },
+			"nodes":             n.visibleNodes,
+			"whereis":           n.whereis,
+			"is_process_alive":  n.processes.Exists,
 		},
 		"Elixir.Process": {"alive?": n.processes.Exists}, // Elixir's docs recommend calling this by RPC for remote pids
 		"net_kernel": {
@@ -136,16 +112,64 @@ func (n *Node) exportBuiltins() error {
 	return nil
 }
 
+// hasModule reports whether a function of the module is exported.
+func (n *Node) hasModule(module gen.Atom) bool {
+	return n.exports.Has(module) || n.defaults.Has(module)
+}
+
+// ensureLoaded implements code:ensure_loaded/1.
+func (n *Node) ensureLoaded(module gen.Atom) etf.Tuple {
+	if n.hasModule(module) {
+		return etf.Tuple{gen.Atom("module"), module}
+	}
+	reason := gen.Atom("nofile")
+	// A remote shell asks for one of these modules and prints the reason, so make the reason an explanation.
+	if module == "shell" || module == "iex" || module == "Elixir.IEx" {
+		reason = "a Go node has no shell"
+	}
+	return etf.Tuple{gen.Atom("error"), reason}
+}
+
+// isLoaded implements code:is_loaded/1.
+func (n *Node) isLoaded(module gen.Atom) any {
+	if n.hasModule(module) {
+		return etf.Tuple{gen.Atom("file"), etf.List{}}
+	}
+	return false
+}
+
+// functionExported implements erlang:function_exported/3.
+func (n *Node) functionExported(module, function gen.Atom, arity int) bool {
+	return n.findBuiltin(module, function, arity) != nil || n.exports.Find(module, function, arity) != nil
+}
+
+// whereis implements erlang:whereis/1.
+func (n *Node) whereis(name gen.Atom) any {
+	pid, ok := n.processes.Whereis(name)
+	if !ok {
+		return gen.Atom("undefined")
+	}
+	// Hide our imitation of global_name_server, because it can't register global names.
+	if name == protected.GlobalNameServer && pid == n.ergo.PID() {
+		return gen.Atom("undefined")
+	}
+	return pid
+}
+
 // findBuiltin returns a function that the node itself provides, or nil. The program can override the functions in
 // n.defaults, so those are returned only once it has finished exporting, and only if it hasn't overridden them.
 func (n *Node) findBuiltin(module, function gen.Atom, arity int) *kernel.Func {
 	if f := n.builtins.Find(module, function, arity); f != nil {
 		return f
 	}
-	if f := n.defaults.Find(module, function, arity); f != nil && n.hasExported() && n.exports.Find(module, function, arity) == nil {
-		return f
+	f := n.defaults.Find(module, function, arity)
+	if f == nil || !n.hasExported() {
+		return nil
 	}
-	return nil
+	if n.exports.Find(module, function, arity) != nil {
+		return nil
+	}
+	return f
 }
 
 // visibleNodes implements erlang:nodes/0. On a hidden node, all connections are hidden, so the list is empty.

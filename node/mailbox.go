@@ -193,7 +193,7 @@ func (m *Mailbox) put(msg Message, trace *process.Trace, always bool) error {
 	size := process.SizeOf(term)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !always && (len(m.items) >= m.node.cfg.maxMailbox || len(m.items) > 0 && m.size+size > m.node.cfg.maxUnread) {
+	if !always && !m.hasRoom(size) {
 		return gen.ErrProcessMailboxFull
 	}
 	if m.closed {
@@ -205,6 +205,14 @@ func (m *Mailbox) put(msg Message, trace *process.Trace, always bool) error {
 	close(m.more)
 	m.more = make(chan struct{})
 	return nil
+}
+
+// hasRoom reports whether a message of the given size fits. An empty mailbox takes any size. The caller holds mu.
+func (m *Mailbox) hasRoom(size int) bool {
+	if len(m.items) >= m.node.cfg.maxMailbox {
+		return false
+	}
+	return len(m.items) == 0 || m.size+size <= m.node.cfg.maxUnread
 }
 
 // mailboxTarget receives the signals that are sent to a Mailbox.
@@ -225,7 +233,9 @@ func (t mailboxTarget) Call(in *process.Inbound) {
 }
 
 func (t mailboxTarget) Exit(e process.Exit) error {
-	t.box.node.processes.CountDropped(t.box.put(Message{From: e.From, Body: Exit{From: e.From, Reason: e.Reason}}, nil, e.Linked))
+	message := Message{From: e.From, Body: Exit{From: e.From, Reason: e.Reason}}
+	err := t.box.put(message, nil, e.Linked)
+	t.box.node.processes.CountDropped(err)
 	return nil
 }
 

@@ -34,11 +34,11 @@ type Down struct {
 // the target.
 func (n *Node) Monitor(ctx context.Context, watcher gen.PID, target any) (gen.Ref, error) {
 	name, to, err := n.target(target)
-	if err == nil && to.Target == dist.ToAlias {
-		err = fmt.Errorf("monitor %v: %w: an alias can't be monitored", target, gen.ErrUnsupported)
-	}
 	if err != nil {
 		return gen.Ref{}, err
+	}
+	if to.Target == dist.ToAlias {
+		return gen.Ref{}, fmt.Errorf("monitor %v: %w: an alias can't be monitored", target, gen.ErrUnsupported)
 	}
 	gone := fmt.Errorf("monitor for %s: %w", process.AddressText(watcher), gen.ErrProcessUnknown)
 	if !n.processes.Exists(watcher) {
@@ -48,24 +48,28 @@ func (n *Node) Monitor(ctx context.Context, watcher gen.PID, target any) (gen.Re
 		from, _ := target.(gen.PID)
 		n.processes.Send(from, watcher, Down{Ref: ref, Process: target, Reason: reason})
 	}
-	c, err := n.connection(ctx, name)
-	if err != nil && (ctx.Err() != nil || connectedOnly(ctx)) {
-		return gen.Ref{}, err
+	unreachable := func() (gen.Ref, error) {
+		ref := n.processes.MakeRef()
+		down(ref, process.NoConnection)
+		return ref, nil
 	}
-	if err == nil {
-		m, err := n.processes.Relations.Monitor(c, watcher, to, down)
-		switch {
-		case err == nil:
-			return m.Ref, nil
-		case errors.Is(err, gen.ErrProcessUnknown):
-			return gen.Ref{}, gone
-		case !errors.Is(err, gen.ErrNoConnection):
+	c, err := n.connection(ctx, name)
+	if err != nil {
+		if ctx.Err() != nil || connectedOnly(ctx) {
 			return gen.Ref{}, err
 		}
+		return unreachable()
 	}
-	ref := n.processes.MakeRef()
-	down(ref, process.NoConnection)
-	return ref, nil
+	m, err := n.processes.Relations.Monitor(c, watcher, to, down)
+	switch {
+	case err == nil:
+		return m.Ref, nil
+	case errors.Is(err, gen.ErrProcessUnknown):
+		return gen.Ref{}, gone
+	case errors.Is(err, gen.ErrNoConnection):
+		return unreachable()
+	}
+	return gen.Ref{}, err
 }
 
 // Demonitor removes a monitor and reports whether it was active. It does not remove a Down message that has

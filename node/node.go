@@ -100,33 +100,45 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	n.mesh = newMesh(n)
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	go safe.ServeLogger(n.ctx, n.log) // exits after Shutdown, once the log handler has returned
-	for _, step := range []func(context.Context) error{n.requestName, n.listen, n.register, n.startProcesses} {
-		if err := step(ctx); err != nil {
-			n.Shutdown(context.WithoutCancel(ctx))
-			return nil, err
-		}
-	}
-	n.tasks.Go(func() { n.tls.Watch(n.ctx) }) // exits during Shutdown
-	n.startEngine()
-	n.peers.Serve(n.listener)
-	n.log.Info("node started", "name", string(n.name), "address", n.listener.Addr().String(), "creation", n.creation, "hidden", cfg.Hidden)
-	if n.naming.conn != nil {
-		if err = n.peers.Add(n.naming.conn, n.naming.result, false); err == nil {
-			err = n.Connect(ctx, cfg.NamedBy)
-		}
-	}
-	if err == nil {
-		err = n.waitForCluster(ctx)
-	}
-	if err != nil {
+	if err := n.start(ctx); err != nil {
 		n.Shutdown(context.WithoutCancel(ctx))
 		return nil, err
 	}
 	return n, nil
 }
 
+// start implements Start. If it fails, Shutdown releases what it has acquired.
+func (n *Node) start(ctx context.Context) error {
+	for _, step := range []func(context.Context) error{n.requestName, n.listen, n.register, n.startProcesses} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	n.tasks.Go(func() { n.tls.Watch(n.ctx) }) // exits during Shutdown
+	n.startEngine()
+	n.peers.Serve(n.listener)
+	n.log.Info("node started",
+		"name", string(n.name), "address", n.listener.Addr().String(), "creation", n.creation, "hidden", n.cfg.Hidden)
+	if err := n.addNamingConn(ctx); err != nil {
+		return err
+	}
+	return n.waitForCluster(ctx)
+}
+
+// addNamingConn starts serving the connection over which the node got its name, if there is one.
+func (n *Node) addNamingConn(ctx context.Context) error {
+	if n.naming.conn == nil {
+		return nil
+	}
+	if err := n.peers.Add(n.naming.conn, n.naming.result, false); err != nil {
+		return err
+	}
+	return n.Connect(ctx, n.cfg.NamedBy)
+}
+
 func (n *Node) listen(context.Context) (err error) {
-	if n.listener = n.cfg.Listener; n.listener != nil {
+	if n.cfg.Listener != nil {
+		n.listener = n.cfg.Listener
 		return nil
 	}
 	n.listener, err = n.cfg.listen()
@@ -286,30 +298,52 @@ func (n *Node) Shutdown(ctx context.Context) error {
 // stop implements Shutdown. It returns ctx's error if ctx was done before all processes and connections had ended.
 func (n *Node) stop(ctx context.Context) error {
 	defer close(n.done)
-	if n.peers != nil {
-		n.drainWithin(ctx)
-		n.kernel.Flush(ctx)
-		n.ergo.Seal()
-		n.peers.Stop()
+	if n.peers == nil { // Start has failed before it created processes or connections
+		err := ctx.Err()
+		n.release(ctx)
+		return err
 	}
+	n.drainWithin(ctx)
+	n.kernel.Flush(ctx)
+	n.refuseNewWork()
+
+	n.processes.Jobs.Stop(ctx)
+	n.ergo.StopActors(ctx)
+	if usedUp := n.awaitTerminate(ctx); usedUp { // a slow Terminate must not make the shutdown fail
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), killGrace)
+		defer cancel()
+	}
+	n.ergo.Shutdown(ctx, n.peers.Abort)
+	n.services.Close()
+
+	n.processes.Drainer.Linger(ctx)
+	n.await(ctx, "connections", func() { n.peers.Close(ctx) })
+	err := ctx.Err()
+	n.release(ctx)
+	return err
+}
+
+// refuseNewWork keeps the node from starting processes and making connections.
+func (n *Node) refuseNewWork() {
+	n.ergo.Seal()
+	n.peers.Stop()
 	if n.stopEngine != nil {
 		n.stopEngine()
 	}
-	if n.peers != nil {
-		n.processes.Jobs.Stop(ctx)
-		if n.ergo.StopActors(ctx); ctx.Err() == nil {
-			if n.ergo.AwaitTerminate(ctx); ctx.Err() != nil { // a slow Terminate must not make the shutdown fail
-				var cancel context.CancelFunc
-				ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), killGrace)
-				defer cancel()
-			}
-		}
-		n.ergo.Shutdown(ctx, n.peers.Abort)
-		n.services.Close()
-		n.processes.Drainer.Linger(ctx)
-		n.await(ctx, "connections", func() { n.peers.Close(ctx) })
+}
+
+// awaitTerminate waits for the Terminate methods of actors, and reports whether ctx became done during that wait.
+func (n *Node) awaitTerminate(ctx context.Context) (usedUp bool) {
+	if ctx.Err() != nil {
+		return false
 	}
-	late := ctx.Err()
+	n.ergo.AwaitTerminate(ctx)
+	return ctx.Err() != nil
+}
+
+// release closes the node's sockets and subscriptions, waits for its remaining goroutines, and frees its name in epmd.
+func (n *Node) release(ctx context.Context) {
 	if n.listener != nil {
 		n.listener.Close()
 	}
@@ -322,7 +356,6 @@ func (n *Node) stop(ctx context.Context) error {
 	if n.reg != nil {
 		n.reg.Close()
 	}
-	return late
 }
 
 // await calls f, which waits for goroutines that may be running user code. If that code hangs, await waits until ctx is
@@ -332,7 +365,7 @@ func (n *Node) await(ctx context.Context, what string, f func()) {
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { time.AfterFunc(killGrace, cancel) })
 	defer stop()
-	if safe.Run(patient, func() error { f(); return nil }) != nil {
+	if err := safe.Run(patient, func() error { f(); return nil }); err != nil {
 		n.log.Error("shutdown timed out waiting for user code", "for", what)
 	}
 }

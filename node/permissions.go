@@ -56,7 +56,10 @@ func matches(pattern, s string) bool {
 
 // checkServicePermission returns an error if the caller has no permission to call the service function.
 func (n *Node) checkServicePermission(call *CallInfo) error {
-	if n.cfg.Permissions == nil || call.Kind != KindService && call.Kind != KindMessage || call.From.Node == n.name {
+	if n.cfg.Permissions == nil || call.From.Node == n.name {
+		return nil
+	}
+	if call.Kind != KindService && call.Kind != KindMessage {
 		return nil
 	}
 	function := functionName(call.Name)

@@ -83,7 +83,8 @@ type CallStats = process.CallStats
 
 // Stats returns the current counters. They are not read atomically, so they may not add up exactly.
 func (n *Node) Stats() Stats {
-	connections, dropped := n.peers.Totals(), &n.processes.Counters
+	connections := n.peers.Totals()
+	dropped := &n.processes.Counters
 	st := Stats{
 		Undelivered: dropped.Undelivered.Load(),
 		MailboxFull: dropped.MailboxFull.Load(),

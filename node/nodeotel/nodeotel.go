@@ -72,7 +72,8 @@ func (t tracer) call(ctx context.Context, call *node.CallInfo, next func(context
 	ctx, span := t.Start(ctx, call.Name, trace.WithSpanKind(kind), trace.WithAttributes(attributes...))
 	defer span.End()
 	headers := propagation.MapCarrier{}
-	if headerFormat.Inject(ctx, headers); len(headers) > 0 && !foreign {
+	headerFormat.Inject(ctx, headers)
+	if len(headers) > 0 && !foreign {
 		ctx = node.WithTraceLabel(ctx, labelOf(headers))
 	}
 	err := next(ctx)

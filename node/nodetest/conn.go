@@ -20,7 +20,8 @@ type conn struct {
 
 // connect returns both ends of a connection.
 func connect(a, b *host) (*conn, *conn) {
-	ab, ba := newStream(a, b), newStream(b, a)
+	ab := newStream(a, b)
+	ba := newStream(b, a)
 	return &conn{local: a, remote: b, in: ba, out: ab}, &conn{local: b, remote: a, in: ab, out: ba}
 }
 
@@ -133,7 +134,8 @@ func (s *stream) read(b []byte) (n int, err error) {
 				return false, earlier(first.arrives, limit)
 			}
 			n = copy(b, first.data)
-			if first.data = first.data[n:]; len(first.data) == 0 {
+			first.data = first.data[n:]
+			if len(first.data) == 0 {
 				s.data = s.data[1:]
 			}
 			s.size -= n
@@ -149,7 +151,9 @@ func (s *stream) write(b []byte) (n int, err error) {
 		switch {
 		case s.ended:
 			err = net.ErrClosed
-		case s.broken, s.closed && !s.isSuspended():
+		case s.broken:
+			err = syscall.EPIPE
+		case s.closed && !s.isSuspended():
 			err = syscall.EPIPE
 		case isPast(s.writeDeadline):
 			err = os.ErrDeadlineExceeded
@@ -201,7 +205,10 @@ func isPast(t time.Time) bool { return !t.IsZero() && !time.Now().Before(t) }
 
 // earlier returns the earlier of two times, ignoring a zero time.
 func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() {
+		return b
+	}
+	if !b.IsZero() && b.Before(a) {
 		return b
 	}
 	return a

@@ -122,7 +122,8 @@ func runErlang(t testing.TB, h *host, epmdPort int) error {
 		if strings.TrimSpace(line) == "ready" {
 			break
 		}
-		if fmt.Fprint(t.Output(), line); err != nil {
+		fmt.Fprint(t.Output(), line)
+		if err != nil {
 			return fmt.Errorf("it exited: %w", err)
 		}
 	}

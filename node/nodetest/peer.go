@@ -52,7 +52,8 @@ func Pair(t testing.TB, change ...func(*node.Config)) (*node.Node, *Peer) {
 func NewPeer(t testing.TB, target *node.Node) *Peer {
 	t.Helper()
 	n, h := start(t, "peer", func(c *node.Config) {
-		c.Cookie, c.Logger = hostOf(target).cookie, slog.New(slog.DiscardHandler)
+		c.Cookie = hostOf(target).cookie
+		c.Logger = slog.New(slog.DiscardHandler)
 	})
 	p := &Peer{Node: n, t: t, target: target, host: h}
 	p.connect = func(ctx context.Context) error { return n.Connect(ctx, target.Name()) }
@@ -94,7 +95,8 @@ func (p *Peer) Call(to, request any, timeout ...time.Duration) *Result {
 // call prepares a call. The returned function makes the call, and may run in any goroutine.
 func (p *Peer) call(c client, to, request any, timeout []time.Duration) func() *Result {
 	p.t.Helper()
-	address, message := p.address(to), p.term(request)
+	address := p.address(to)
+	message := p.term(request)
 	limit := callTime
 	if len(timeout) > 0 {
 		limit = timeout[0]
@@ -142,7 +144,8 @@ func (p *Peer) Send(to, message any) {
 // Monitor monitors a process. The task's result is the exit reason of the process.
 func (p *Peer) Monitor(process any) *Task {
 	p.t.Helper()
-	c, address := p.process(), p.address(process)
+	c := p.process()
+	address := p.address(process)
 	wait, err := c.monitor(p.t.Context(), address)
 	if err != nil {
 		p.t.Fatalf("monitor %s: %v", formatTerm(address), err)

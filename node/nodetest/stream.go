@@ -24,7 +24,8 @@ func (p *Peer) Stream(to, request any, take ...int) *Result {
 	if len(take) > 0 {
 		limit = take[0]
 	}
-	address, message := p.address(to), p.term(request)
+	address := p.address(to)
+	message := p.term(request)
 	r := &Result{t: p.t, what: func() string { return "stream" + arguments(address, message) }}
 	r.reply, r.err = read(p.t, c, address, message, limit)
 	return r

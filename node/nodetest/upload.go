@@ -31,7 +31,8 @@ func (p *Peer) Upload(to, request, data any) *Result {
 	p.t.Helper()
 	c := p.process()
 	defer c.end() // aborts the upload if it is unfinished
-	address, message := p.address(to), p.term(request)
+	address := p.address(to)
+	message := p.term(request)
 	r := &Result{t: p.t, what: func() string { return "upload" + arguments(address, message) }}
 	r.reply, r.err = p.upload(c, address, message, p.items(data))
 	if r.reply == gen.Atom("shutdown") {
@@ -64,7 +65,8 @@ func (p *Peer) upload(c client, address, request any, items iter.Seq2[any, error
 		if err != nil {
 			return nil, fmt.Errorf("send an item: %w", err)
 		}
-		if room -= len(encoded) + itemOverhead; room > 0 {
+		room -= len(encoded) + itemOverhead
+		if room > 0 {
 			continue
 		}
 		reply, err := c.call(ctx, opened.PID, gen.Atom("more"), streamTime)
@@ -86,7 +88,7 @@ func (p *Peer) items(data any) iter.Seq2[any, error] {
 	if r, ok := data.(io.Reader); ok {
 		return chunksOf(r)
 	}
-	if v := reflect.ValueOf(data); v.Kind() == reflect.Func && (v.Type().CanSeq() || v.Type().CanSeq2()) {
+	if v := reflect.ValueOf(data); isIterator(v) {
 		return itemsOf(v)
 	}
 	switch term := p.term(data).(type) {
@@ -99,12 +101,22 @@ func (p *Peer) items(data any) iter.Seq2[any, error] {
 	return nil
 }
 
+func isIterator(v reflect.Value) bool {
+	if v.Kind() != reflect.Func {
+		return false
+	}
+	return v.Type().CanSeq() || v.Type().CanSeq2()
+}
+
 func chunksOf(r io.Reader) iter.Seq2[any, error] {
 	return func(yield func(any, error) bool) {
 		for {
 			chunk := make([]byte, chunkSize)
 			n, err := r.Read(chunk)
-			if n > 0 && !yield(chunk[:n], nil) || err == io.EOF {
+			if n > 0 && !yield(chunk[:n], nil) {
+				return
+			}
+			if err == io.EOF {
 				return
 			}
 			if err != nil {

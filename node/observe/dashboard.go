@@ -59,9 +59,8 @@ func (t *tools) capabilities(ctx context.Context, requirements any) object {
 	}
 	applications := []gen.Atom{}
 	wanted, _ := requirements.(etf.List)
-	if _, err := load(); err == nil && slices.ContainsFunc(wanted, func(r any) bool {
-		return etf.Equal(r, etf.Tuple{gen.Atom("application"), gen.Atom("os_mon")})
-	}) {
+	isOSMon := func(r any) bool { return etf.Equal(r, etf.Tuple{gen.Atom("application"), gen.Atom("os_mon")}) }
+	if _, err := load(); err == nil && slices.ContainsFunc(wanted, isOSMon) {
 		applications = append(applications, "os_mon")
 	}
 	return object{
@@ -134,7 +133,8 @@ func (t *tools) host() object {
 // allocators implements memory_allocators_callback/1. The second result holds each allocator's peak size; the dashboard
 // passes it back in the next call.
 func (t *tools) allocators(before map[gen.Atom]int64) (etf.List, map[gen.Atom]int64) {
-	rows, largest := etf.List{}, make(map[gen.Atom]int64)
+	rows := etf.List{}
+	largest := make(map[gen.Atom]int64)
 	for _, m := range readMemory() {
 		largest[m.name] = max(before[m.name], m.held)
 		rows = append(rows, object{"name": m.name, "block_size": m.used, "carrier_size": m.held, "max_carrier_size": largest[m.name]})
@@ -257,19 +257,7 @@ func query(rows []etf.List, search string, by, direction gen.Atom, limit int) (e
 		}
 		return nil
 	}
-	rows = slices.DeleteFunc(rows, func(row etf.List) bool {
-		return !slices.ContainsFunc(row, func(pair any) bool {
-			switch v := pair.(etf.Tuple)[1].(type) {
-			case string:
-				return strings.Contains(strings.ToLower(v), search)
-			case gen.Atom:
-				return strings.Contains(strings.ToLower(string(v)), search)
-			case gen.PID:
-				return strings.Contains(etf.Format(v), search)
-			}
-			return false
-		})
-	})
+	rows = slices.DeleteFunc(rows, func(row etf.List) bool { return !rowContains(row, search) })
 	slices.SortStableFunc(rows, func(a, b etf.List) int {
 		if direction == "desc" {
 			a, b = b, a
@@ -281,6 +269,21 @@ func query(rows []etf.List, search string, by, direction gen.Atom, limit int) (e
 		found = append(found, row)
 	}
 	return found, len(rows)
+}
+
+// rowContains reports whether a string, an atom or a pid in the row contains search, which is in lower case.
+func rowContains(row etf.List, search string) bool {
+	return slices.ContainsFunc(row, func(pair any) bool {
+		switch v := pair.(etf.Tuple)[1].(type) {
+		case string:
+			return strings.Contains(strings.ToLower(v), search)
+		case gen.Atom:
+			return strings.Contains(strings.ToLower(string(v)), search)
+		case gen.PID:
+			return strings.Contains(etf.Format(v), search)
+		}
+		return false
+	})
 }
 
 // compare compares numbers by value, and other terms as text.

@@ -101,7 +101,8 @@ func waitingServices(all map[string]node.CallStats) []contract.Calls {
 			s.Finished += finished
 			s.Canceled += int64(stats.Results["canceled"])
 			if mean := stats.Time.Milliseconds() / max(finished, 1); isFunction && mean >= s.Mean {
-				s.Slowest, s.Mean = function, mean
+				s.Slowest = function
+				s.Mean = mean
 			}
 		}
 	}

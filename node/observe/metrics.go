@@ -71,12 +71,13 @@ func (t *tools) sendMetrics(box *node.Mailbox) {
 	pages := make(map[gen.Ref]page)
 	next := time.Now()
 	for {
-		ctx, cancel := context.Background(), func() {}
+		var m node.Message
+		var err error
 		if len(pages) > 0 {
-			ctx, cancel = context.WithDeadline(ctx, next)
+			m, err = receiveUntil(box, next)
+		} else {
+			m, err = box.Receive(context.Background())
 		}
-		m, err := box.Receive(ctx)
-		cancel()
 		switch body := m.Body.(type) {
 		case *node.Request:
 			_ = body.Reply(t.open(box, pages, m.From, body.Body)) // the caller may be gone
@@ -96,12 +97,14 @@ func (t *tools) sendMetrics(box *node.Mailbox) {
 	}
 }
 
-// open handles the request to open a page: {start_child, {{_, start_link, [{Viewer, Metrics}]}, _, _, _, _}}.
-func (t *tools) open(box *node.Mailbox, pages map[gen.Ref]page, from gen.PID, request any) any {
-	refused := func(reason string) any { return etf.Tuple{gen.Atom("error"), gen.Atom(reason)} }
+// parsePage parses the request to open a page: {start_child, {{_, start_link, [{Viewer, Metrics}]}, _, _, _, _}}.
+func parsePage(request any) (p page, ok bool) {
 	var r struct {
 		_     struct{} `etf:"tuple=start_child"`
 		Child etf.Tuple
+	}
+	if err := etf.Convert(request, &r); err != nil || len(r.Child) == 0 {
+		return p, false
 	}
 	var start struct {
 		_        struct{} `etf:"tuple"`
@@ -113,20 +116,33 @@ func (t *tools) open(box *node.Mailbox, pages map[gen.Ref]page, from gen.PID, re
 			Charts []any
 		}
 	}
-	switch err := etf.Convert(request, &r); {
-	case err != nil || len(r.Child) == 0 || etf.Convert(r.Child[0], &start) != nil || len(start.Args) != 1 ||
-		len(start.Args[0].Charts) > maxCharts:
+	if err := etf.Convert(r.Child[0], &start); err != nil || len(start.Args) != 1 {
+		return p, false
+	}
+	arg := start.Args[0]
+	if len(arg.Charts) > maxCharts {
+		return p, false
+	}
+	p.viewer = arg.Viewer
+	for _, m := range arg.Charts {
+		var c chart
+		_ = etf.Convert(m, &c) // an unrecognized metric gets an empty chart
+		p.charts = append(p.charts, c)
+	}
+	return p, true
+}
+
+// open handles the request to open a page.
+func (t *tools) open(box *node.Mailbox, pages map[gen.Ref]page, from gen.PID, request any) any {
+	refused := func(reason string) any { return etf.Tuple{gen.Atom("error"), gen.Atom(reason)} }
+	p, ok := parsePage(request)
+	switch {
+	case !ok:
 		return refused("badarg")
 	case !t.chartsAllowed(from.Node):
 		return refused("not_allowed")
 	case len(pages) >= maxPages:
 		return refused("max_children")
-	}
-	p := page{viewer: start.Args[0].Viewer}
-	for _, m := range start.Args[0].Charts {
-		var c chart
-		_ = etf.Convert(m, &c) // an unrecognized metric gets an empty chart
-		p.charts = append(p.charts, c)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), chartInterval)
 	defer cancel()
@@ -140,7 +156,8 @@ func (t *tools) open(box *node.Mailbox, pages map[gen.Ref]page, from gen.PID, re
 
 // values returns all metrics, keyed by their LiveDashboard names with underscores in place of dots.
 func (t *tools) values() map[string][]Metric {
-	total, waiting := readMemory()[0], float64(runnable())
+	total := readMemory()[0]
+	waiting := float64(runnable())
 	all := []Metric{
 		{Name: "vm_memory_total_bytes", Value: float64(total.held)},
 		{Name: "vm_memory_processes_bytes", Value: float64(total.used)},

@@ -143,3 +143,10 @@ func (t *tools) whileAlive(ctx context.Context, pid gen.PID) (context.Context, c
 	}()
 	return ctx, stop, nil
 }
+
+// receiveUntil is like box.Receive, but gives up at the deadline.
+func receiveUntil(box *node.Mailbox, deadline time.Time) (node.Message, error) {
+	ctx, cancel := context.WithDeadline(context.Background(), deadline)
+	defer cancel()
+	return box.Receive(ctx)
+}

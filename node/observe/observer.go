@@ -112,7 +112,8 @@ func (t *tools) procsInfo(ctx context.Context, viewer gen.PID) error {
 
 // etopCollect implements observer_backend:etop_collect/1.
 func (t *tools) etopCollect(ctx context.Context, viewer gen.PID) error {
-	now, undefined := time.Now(), gen.Atom("undefined")
+	const undefined gen.Atom = "undefined"
+	now := time.Now()
 	const million = 1_000_000
 	stamp := etf.Tuple{now.Unix() / million, now.Unix() % million, now.Nanosecond() / 1000}
 	busy, total := cpuTime(t.began)
@@ -137,8 +138,9 @@ func (t *tools) initialCall(pid gen.PID) etf.Tuple {
 func (t *tools) status(pid gen.PID, _ any) etf.Tuple {
 	state := object{}
 	for key, text := range t.table.State(pid) {
-		n, err := strconv.ParseInt(text, 10, 64)
-		if state[gen.Atom(key)] = n; err != nil {
+		if n, err := strconv.ParseInt(text, 10, 64); err == nil {
+			state[gen.Atom(key)] = n
+		} else {
 			state[gen.Atom(key)] = text
 		}
 	}
@@ -170,45 +172,73 @@ func (t *tools) startApplications(ctx context.Context, _, viewer gen.PID, _ any)
 	return "ok", box.PID(), nil
 }
 
-// sendApplications sends viewer the application data that it has subscribed to, whenever the data changes. The viewer
-// subscribes and unsubscribes with the cast {Viewer, app_ctrl | app, Key, OnOrOff, Options}.
+// topic identifies application data that a viewer has subscribed to; see tools.delivery.
+type topic struct {
+	what any
+	name gen.Atom
+}
+
+const maxTopics = 100 // per viewer
+
+// topics holds a viewer's subscriptions, and the formatted data that was last sent for each.
+type topics map[topic]string
+
+// update handles the cast {Viewer, app_ctrl | app, Key, OnOrOff, Options}, with which a viewer subscribes or unsubscribes.
+// All data is then sent again. update returns false for any other message.
+func (ts topics) update(message any) bool {
+	cast, _ := message.(etf.Tuple)
+	if len(cast) != 5 {
+		return false
+	}
+	name, _ := cast[2].(gen.Atom)
+	key := topic{what: cast[1], name: name}
+	for other := range ts {
+		ts[other] = ""
+	}
+	if cast[3] != gen.Atom("true") {
+		delete(ts, key)
+	} else if len(ts) < maxTopics {
+		ts[key] = ""
+	}
+	return true
+}
+
+// sendApplications sends viewer the application data that it has subscribed to, whenever the data changes.
 func (t *tools) sendApplications(box *node.Mailbox, viewer gen.PID) {
 	defer box.Close()
-	wanted, sent := map[[2]any]bool{}, map[[2]any]string{}
+	subscribed := topics{}
 	for {
-		ctx, cancel := context.WithTimeout(context.Background(), changesInterval)
-		m, err := box.Receive(ctx)
-		cancel()
+		m, err := receiveUntil(box, time.Now().Add(changesInterval))
 		if errors.Is(err, node.ErrMailboxClosed) {
 			return
 		}
-		if err == nil {
-			if _, ended := m.Body.(node.Exit); ended {
-				return
-			}
-			if r, ok := m.Body.(*node.Request); ok { // a drain would wait for an unanswered call
-				_ = r.Reply(etf.Tuple{gen.Atom("error"), gen.Atom("badarg")})
-			}
-			cast, _ := m.Body.(etf.Tuple)
-			if len(cast) != 5 {
-				continue
-			}
-			name, _ := cast[2].(gen.Atom)
-			key := [2]any{cast[1], name}
-			clear(sent)
-			if cast[3] != gen.Atom("true") {
-				delete(wanted, key)
-			} else if len(wanted) < 100 {
-				wanted[key] = true
+		if err != nil { // it is time to check for changes
+			t.sendChanges(box, viewer, subscribed)
+			continue
+		}
+		switch body := m.Body.(type) {
+		case node.Exit:
+			return
+		case *node.Request: // a drain would wait for an unanswered call
+			_ = body.Reply(etf.Tuple{gen.Atom("error"), gen.Atom("badarg")})
+		default:
+			if updated := subscribed.update(body); updated {
+				t.sendChanges(box, viewer, subscribed)
 			}
 		}
-		for key := range wanted {
-			content := t.delivery(key[0], key[1].(gen.Atom))
-			if text := etf.Format(content); sent[key] != text {
-				sent[key] = text
-				_ = box.Send(context.Background(), viewer, etf.Tuple{gen.Atom("delivery"), box.PID(), key[0], key[1], content})
-			}
+	}
+}
+
+// sendChanges sends viewer the data that differs from what it has last received.
+func (t *tools) sendChanges(box *node.Mailbox, viewer gen.PID, subscribed topics) {
+	for key, sent := range subscribed {
+		content := t.delivery(key.what, key.name)
+		text := etf.Format(content)
+		if text == sent {
+			continue
 		}
+		subscribed[key] = text
+		_ = box.Send(context.Background(), viewer, etf.Tuple{gen.Atom("delivery"), box.PID(), key.what, key.name, content})
 	}
 }
 
@@ -229,13 +259,15 @@ func (t *tools) delivery(what any, name gen.Atom) any {
 	}
 	app := apps[i]
 	root := []rune(string(app.name))
-	names, links := etf.List{etf.Tuple{app.pid, root}}, etf.List{}
+	names := etf.List{etf.Tuple{app.pid, root}}
+	links := etf.List{}
 	for _, p := range app.children {
 		child := []rune(p.registered)
 		if p.registered == "" { // the tree needs a unique name for each process
 			child = []rune(p.kind + " " + etf.Format(p.pid))
 		}
-		names, links = append(names, etf.Tuple{p.pid, child}), append(links, etf.Tuple{root, child})
+		names = append(names, etf.Tuple{p.pid, child})
+		links = append(links, etf.Tuple{root, child})
 	}
 	return etf.Tuple{root, names, links, etf.List{}}
 }

@@ -58,7 +58,8 @@ func tracePort(tracer any) (port uint16, ok bool) {
 	if etf.Convert(tracer, &r) != nil || len(r.Open.Free) != 2 {
 		return 0, false
 	}
-	return port, etf.Convert(r.Open.Free[1], &port) == nil
+	err := etf.Convert(r.Open.Free[1], &port)
+	return port, err == nil
 }
 
 // localhost implements net_adm:localhost/0. It returns the host to which etop connects.

@@ -243,10 +243,12 @@ func (c *connection) watch(target any, to dist.Signal) error {
 	defer c.mu.Unlock()
 	if err != nil {
 		delete(c.monitors, target)
-	} else if _, watched = c.monitors[target]; watched { // the monitor has not fired yet
+		return err
+	}
+	if _, active := c.monitors[target]; active { // the monitor has not fired yet
 		c.monitors[target] = m
 	}
-	return err
+	return nil
 }
 
 // down notifies Ergo that a remote process has exited.

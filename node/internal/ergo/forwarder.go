@@ -57,6 +57,10 @@ func (f *forwarder) forward(kind gen.MailboxMessageType, from gen.PID, ref gen.R
 		return err
 	}
 	m := gen.TakeMailboxMessage()
-	m.Type, m.From, m.Ref, m.Target, m.Message = kind, from, ref, pid, message
+	m.Type = kind
+	m.From = from
+	m.Ref = ref
+	m.Target = pid
+	m.Message = message
 	return f.Forward(pid, m, gen.MessagePriorityNormal)
 }

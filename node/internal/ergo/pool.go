@@ -36,7 +36,8 @@ func (p *actorProcess) Forward(to gen.PID, m *gen.MailboxMessage, priority gen.M
 	if _, isPool := p.behavior.(act.PoolBehavior); !isPool || m.Type != gen.MailboxMessageTypeRequest {
 		return p.Process.Forward(to, m, priority)
 	}
-	id, pooled := callID{m.From, m.Ref}, &p.runtime.pooled
+	id := callID{m.From, m.Ref}
+	pooled := &p.runtime.pooled
 	pooled.forwarding.RLock()
 	defer pooled.forwarding.RUnlock()
 	p.runtime.recordCall(id, to) // first, because the worker may reply at once
@@ -57,12 +58,16 @@ func (r *Runtime) recordCall(id callID, worker gen.PID) {
 		}
 		call.expiry = time.AfterFunc(time.Until(deadline(id.ref)), forget)
 		r.pooled.calls.Store(id, call)
-	} else if conn := r.peers.Conn(id.from.Node); conn != nil {
-		if in, ok := conn.Theirs.Get(id.ref).(*process.Inbound); ok {
-			call.fail = func(reason error) { in.Fail(process.ReasonTerm(reason)) }
-			r.pooled.calls.Store(id, call)
-			in.OnLost(forget)
-		}
+		return
+	}
+	conn := r.peers.Conn(id.from.Node)
+	if conn == nil {
+		return
+	}
+	if in, ok := conn.Theirs.Get(id.ref).(*process.Inbound); ok {
+		call.fail = func(reason error) { in.Fail(process.ReasonTerm(reason)) }
+		r.pooled.calls.Store(id, call)
+		in.OnLost(forget)
 	}
 }
 
@@ -94,7 +99,11 @@ func (p *pooledCalls) workerEnded(worker gen.PID, reason error) {
 	var failed []*pooledCall
 	p.forwarding.Lock()
 	for id, call := range p.calls.Range {
-		if call := call.(*pooledCall); call.worker == worker && p.forget(id.(callID)) {
+		call := call.(*pooledCall)
+		if call.worker != worker {
+			continue
+		}
+		if wasRecorded := p.forget(id.(callID)); wasRecorded {
 			failed = append(failed, call)
 		}
 	}

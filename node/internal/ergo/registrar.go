@@ -35,13 +35,23 @@ func (r *Runtime) publishNodes() (gen.Event, error) {
 	subscription := r.host.Events.Subscribe(context.Background())
 	go func() { // exits when the node closes its hub
 		for ev := range subscription.All() {
-			up, isUp := ev.(events.NodeUp)
-			if _, isDown := ev.(events.NodeDown); isDown || isUp && !up.Initial {
+			if changesMembers(ev) {
 				_ = r.SendEvent(name, token, gen.MessageOptions{}, ev) // fails only after the actors have stopped
 			}
 		}
 	}()
 	return gen.Event{Name: name, Node: r.name}, nil
+}
+
+// changesMembers reports whether ev means that a node has just gone up or down.
+func changesMembers(ev events.Event) bool {
+	switch ev := ev.(type) {
+	case events.NodeUp:
+		return !ev.Initial
+	case events.NodeDown:
+		return true
+	}
+	return false
 }
 
 func (r registrar) Info() gen.RegistrarInfo {

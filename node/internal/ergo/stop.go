@@ -28,10 +28,19 @@ func (r *Runtime) stopHost(limit time.Duration) {
 		defer time.AfterFunc(limit, cancel).Stop()
 		_ = r.host.Shutdown(ctx) // it only fails if ctx is canceled
 	}()
-	if !safe.Inside((*behavior).ProcessInit, (*behavior).ProcessRun, (*behavior).ProcessTerminate, application.Terminate,
-		(*process.Function).Call) {
+	if !shutdownWaitsForCaller() {
 		r.Wait()
 	}
+}
+
+// shutdownWaitsForCaller reports whether the current goroutine runs a callback of an actor or an application, or an exported
+// function. Only the stack can show that: user code calls Stop, which takes no arguments, on the one gen.Node that the whole
+// program shares.
+func shutdownWaitsForCaller() bool {
+	return safe.Inside(
+		(*behavior).ProcessInit, (*behavior).ProcessRun, (*behavior).ProcessTerminate,
+		application.Terminate, (*process.Function).Call,
+	)
 }
 
 // Wait implements gen.Node. It returns when the whole node has shut down.
@@ -114,17 +123,24 @@ func (r *Runtime) AwaitTerminate(ctx context.Context) {
 // awaitActors waits until no actor is pending, and returns nil. If ctx is done first, it returns a pending actor.
 func (r *Runtime) awaitActors(ctx context.Context, pending func(*behavior) bool) *behavior {
 	for {
-		var found *behavior
-		for _, b := range r.behaviors.Range {
-			if b := b.(*behavior); pending(b) {
-				found = b
-				break
-			}
+		found := r.findActor(pending)
+		if found == nil {
+			return nil
 		}
-		if found == nil || !pace.Sleep(ctx, actorInterval) {
+		if !pace.Sleep(ctx, actorInterval) {
 			return found
 		}
 	}
+}
+
+// findActor returns an actor for which match returns true, or nil.
+func (r *Runtime) findActor(match func(*behavior) bool) *behavior {
+	for _, b := range r.behaviors.Range {
+		if b := b.(*behavior); match(b) {
+			return b
+		}
+	}
+	return nil
 }
 
 // Shutdown waits for the remaining processes, and stops Ergo. If ctx is done first, it calls unblock, which must release

@@ -49,7 +49,9 @@ func (b *behavior) ProcessInit(p gen.Process, args ...any) error {
 	if b.runtime.noActors.Load() { // nothing would stop this actor
 		return gen.ErrNodeTerminated
 	}
-	b.pid, b.parent, b.late = p.PID(), p.Parent(), b.runtime.keepAlive.Load()
+	b.pid = p.PID()
+	b.parent = p.Parent()
+	b.late = b.runtime.keepAlive.Load()
 	b.runtime.behaviors.Store(b.pid, b)
 	err := b.ProcessBehavior.ProcessInit(&actorProcess{Process: p, runtime: b.runtime, behavior: b.ProcessBehavior}, args...)
 	b.started.Store(err == nil)
@@ -73,7 +75,13 @@ func (b *behavior) ProcessRun() error {
 // process. The wait is short, since the parent's Init may be waiting for this exit.
 func (b *behavior) awaitParent() {
 	parent, ok := b.runtime.behaviors.Load(b.parent)
-	for i := 0; ok && i < 100 && !parent.(*behavior).ran.Load(); i++ {
+	if !ok {
+		return
+	}
+	for range 100 {
+		if parent.(*behavior).ran.Load() {
+			return
+		}
 		time.Sleep(time.Millisecond)
 	}
 }
@@ -132,7 +140,10 @@ func (p *actorProcess) isActive() bool {
 
 // sendDirectly calls Runtime.sendDirectly if the actor is in a state in which Ergo allows it to send.
 func (p *actorProcess) sendDirectly(to, message any) bool {
-	return (p.isActive() || p.State() == gen.ProcessStateTerminated) && p.runtime.sendDirectly(p.PID(), to, message)
+	if !p.isActive() && p.State() != gen.ProcessStateTerminated {
+		return false
+	}
+	return p.runtime.sendDirectly(p.PID(), to, message)
 }
 
 func (p *actorProcess) Send(to, message any) error {
@@ -252,7 +263,7 @@ func (a application) Start(mode gen.ApplicationMode) {
 	a.ApplicationBehavior.Start(mode)
 }
 
-// Terminate only exists so that stopHost can find it on the stack.
+// Terminate only exists so that shutdownWaitsForCaller can find it on the stack.
 func (a application) Terminate(reason error) { a.ApplicationBehavior.Terminate(reason) }
 
 // startingMember holds the behavior.adopted channel of the application member that is being started. The channel is closed

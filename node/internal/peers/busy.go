@@ -34,13 +34,20 @@ func (r *callRate) add() bool {
 		r.began = time.Now()
 	}
 	r.calls = (r.calls + 1) % busyCalls
-	return r.calls == 0 && time.Since(r.began) <= busyTime && !r.busy.Swap(true)
+	if r.calls > 0 || time.Since(r.began) > busyTime {
+		return false
+	}
+	wasBusy := r.busy.Swap(true)
+	return !wasBusy
 }
 
 // CountCall records that the peer has called a service or an exported function; see Config.Busy. It doesn't block. c may
 // be nil.
 func (c *Conn) CountCall() {
-	if c == nil || c.isSelf || !c.calls.add() {
+	if c == nil || c.isSelf {
+		return
+	}
+	if becameBusy := c.calls.add(); !becameBusy {
 		return
 	}
 	ps := c.Peer.peers

@@ -265,8 +265,10 @@ func (c *Conn) route(sig *dist.Signal) (wire *dist.Conn, full bool, err error) {
 // skips reports whether sig is about a monitor that the peer doesn't support, as is the case for C and Java nodes. Like
 // the BEAM, a node doesn't send such a signal, and the monitor only fires when the connection ends.
 func skips(wire *dist.Conn, sig *dist.Signal) bool {
-	return (sig.Kind == dist.KindMonitor || sig.Kind == dist.KindDemonitor) &&
-		!wire.Flags().Has(dist.FlagDistMonitor|dist.FlagDistMonitorName)
+	if sig.Kind != dist.KindMonitor && sig.Kind != dist.KindDemonitor {
+		return false
+	}
+	return !wire.Flags().Has(dist.FlagDistMonitor | dist.FlagDistMonitorName)
 }
 
 // connectionError translates the error of a closed connection to the one that processes expect from Ergo.
@@ -283,11 +285,13 @@ const signalSize = 100
 // enqueue queues a signal until the connection is up. Its results are the same as those of Conn.route. It encodes the
 // message, so that the sender may reuse its memory.
 func (c *Conn) enqueue(sig *dist.Signal) (wire *dist.Conn, full bool, err error) {
-	if wire, full, err = c.queueState(); wire != nil || full || err != nil {
+	wire, full, err = c.queueState()
+	if wire != nil || full || err != nil {
 		return wire, full, err
 	}
 	cfg := &c.Peer.peers.cfg.Conn
-	waiting, size := *sig, signalSize
+	waiting := *sig
+	size := signalSize
 	if sig.Message != nil {
 		// What the peer can decode is only known after the handshake, so open checks that.
 		encoder := etf.Encoder{Local: cfg.Local, NilAsUndefined: cfg.NilAsUndefined}
@@ -349,7 +353,8 @@ func (c *Conn) open() {
 			c.Peer.peers.cfg.Logger.Error("message not sent", "peer", string(c.Name), "error", err)
 		}
 	}
-	c.waiting, c.size = nil, 0
+	c.waiting = nil
+	c.size = 0
 	c.isOpen.Store(true)
 }
 
@@ -436,7 +441,8 @@ func (ds *Dependents) Len() int {
 func (ds *Dependents) end(err error) {
 	ds.mu.Lock()
 	open := ds.open
-	ds.open, ds.ended = nil, err
+	ds.open = nil
+	ds.ended = err
 	ds.mu.Unlock()
 	for _, d := range open {
 		d.Lost(err)

@@ -82,13 +82,25 @@ func (ps *Peers) runAttempt(name gen.Atom, a *attempt) {
 	if _, handshakeFailed := errors.AsType[*handshake.Error](err); handshakeFailed || err == nil {
 		ps.count(ps.out, err)
 	}
-	peerDials := errors.Is(err, handshake.ErrNok) || errors.Is(err, handshake.ErrAlive) && !a.nameConflict
-	if peerDials { // wait for the peer's connection to arrive
+	if a.peerDials(err) { // wait for the peer's connection to arrive
 		ps.yield(name, a, ps.cfg.SetupTime)
 	}
 	if err != nil && a.ctx.Err() == nil {
 		ps.cfg.Logger.Debug("connect failed", "peer", string(name), "error", err)
 	}
+	ps.giveUp(name, a, err)
+}
+
+// peerDials reports whether err means that the peer has refused our attempt in favor of its own.
+func (a *attempt) peerDials(err error) bool {
+	if errors.Is(err, handshake.ErrNok) {
+		return true
+	}
+	return errors.Is(err, handshake.ErrAlive) && !a.nameConflict
+}
+
+// giveUp ends an attempt with err and drops the signals that were queued for it, unless the peer is connected by now.
+func (ps *Peers) giveUp(name gen.Atom, a *attempt, err error) {
 	var unreachable *Conn
 	ps.update(name, func(p *Peer) {
 		if ps.stopping {
@@ -96,7 +108,8 @@ func (ps *Peers) runAttempt(name gen.Atom, a *attempt) {
 		}
 		if p.dial == a && !p.up() { // otherwise, Peers.run ends the attempt
 			p.endAttempt(nil, err)
-			unreachable, p.next = p.next, nil
+			unreachable = p.next
+			p.next = nil
 		}
 	})
 	if unreachable != nil {
@@ -120,7 +133,8 @@ func (p *Peer) endAttempt(c *Conn, err error) {
 		p.dial = nil
 		p.dialed()
 		a.cancel()
-		a.conn, a.err = c, err
+		a.conn = c
+		a.err = err
 		close(a.done)
 	}
 }
@@ -167,9 +181,14 @@ const inboundWait = time.Second
 // canceled.
 func (ps *Peers) awaitInbound(name gen.Atom, a *attempt) {
 	timeout := time.After(inboundWait)
-	for patient := true; ; {
-		ready := false
-		ps.update(name, func(p *Peer) { ready = a.ctx.Err() != nil || p.startHandshake(patient) })
+	patient := true
+	for {
+		ready := true
+		ps.update(name, func(p *Peer) {
+			if a.ctx.Err() == nil {
+				ready = p.startHandshake(patient)
+			}
+		})
 		if ready {
 			return
 		}

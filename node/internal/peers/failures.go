@@ -35,7 +35,8 @@ func (ps *Peers) logHandshake(addr net.Addr, peer gen.Atom, err error) {
 		ps.logFailure(slog.LevelDebug, "handshake failed", f, append(details, "error", err)...)
 		return
 	}
-	cause, hint := err.Error(), ""
+	cause := err.Error()
+	hint := ""
 	if e, ok := errors.AsType[*handshake.Error](err); ok {
 		cause, hint = e.Advice()
 	}
@@ -61,7 +62,10 @@ func (ps *Peers) logFailure(level slog.Level, message string, f failure, details
 // assumes that the caller logs one. A mistake therefore causes one warning, even if both nodes keep dialing.
 func (ps *Peers) Repeats(name string, mistake error) bool {
 	f := failure{from: name, kind: result(mistake)}
-	return refusals[f.kind] != "" && ps.failures.repeats(f)
+	if _, misconfigured := refusals[f.kind]; !misconfigured {
+		return false
+	}
+	return ps.failures.repeats(f)
 }
 
 // A failure identifies a cause of failed connections.
@@ -103,7 +107,8 @@ func (l *failureLog) admit(level slog.Level, f failure) (slog.Level, bool) {
 		level = slog.LevelDebug
 	}
 	if time.Since(l.start) >= linesWithin {
-		l.start, l.lines = time.Now(), make(map[lineKind]int)
+		l.start = time.Now()
+		l.lines = make(map[lineKind]int)
 	}
 	k := lineKind{level, f.kind}
 	if l.lines[k] == maxLines {

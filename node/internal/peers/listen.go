@@ -65,63 +65,101 @@ func (ps *Peers) addPending(nc net.Conn) *pendingConn {
 	return s
 }
 
+// inboundHandshake holds what the handshake on an inbound connection has found out or reserved so far.
+type inboundHandshake struct {
+	peers   *Peers
+	pending *pendingConn
+	secure  bool // the connection uses TLS
+
+	name    gen.Atom            // set if the handshake is recorded in the state of that peer
+	refused gen.Atom            // set if the peer is refused before that
+	answer  handshake.Admission // what the state of the peer has decided
+	given   *dynamicName        // set if the peer has asked for a name
+}
+
 // serveInbound performs the handshake on an inbound connection, and then starts serving the connection.
 func (ps *Peers) serveInbound(s *pendingConn) {
-	var name gen.Atom    // set if the handshake is recorded in the state of that peer
-	var refused gen.Atom // set if the peer is refused before that
-	var answer handshake.Admission
-	var given *dynamicName
-	conn, err := ps.cfg.TLS.Server(ps.ctx, s.conn, ps.cfg.SetupTime)
-	_, secure := conn.(*tls.Conn)
-	acceptor := handshake.Acceptor{
-		Self: ps.cfg.Self, Cookie: ps.cfg.Cookie, StepTimeout: ps.cfg.SetupTime,
-		Admit: func(h dist.Hello) handshake.Admission {
-			switch {
-			case !secure && !ps.cfg.TLS.Plain(string(h.Name)):
-				refused = h.Name
-				return handshake.AdmitNoTLS
-			case h.Flags.Has(dist.FlagNameMe):
-				return handshake.AdmitOK // the peer gets a unique name, so there can't be a conflict
-			}
-			name = h.Name
-			ps.update(name, func(p *Peer) {
-				s.named = true
-				answer = p.hello(ps.cfg.Self.Name, name)
-			})
-			return answer
-		},
-		Rename: func(host gen.Atom) (gen.Atom, uint32) {
-			given = ps.takeDynamicName(host)
-			return given.name, given.creation
-		},
-	}
-	var result dist.Result
-	if err == nil {
-		result, err = acceptor.Handshake(ps.ctx, conn)
-	}
-	ps.mu.Lock()
-	ps.pending = slices.DeleteFunc(ps.pending, func(other *pendingConn) bool { return other == s })
-	ps.mu.Unlock()
+	h := &inboundHandshake{peers: ps, pending: s}
+	conn, result, err := h.run()
+	ps.removePending(s)
 	if err == nil {
 		err = ps.Add(conn, result, true)
 	}
-	if name != "" {
-		ps.update(name, func(p *Peer) {
-			p.settled(answer)
-			if p.dial != nil { // our own attempt may continue now
-				select {
-				case p.dial.resume <- struct{}{}:
-				default:
-				}
-			}
-		})
-	}
+	h.settle()
 	if err != nil {
-		ps.releaseDynamicName(given)
+		ps.releaseDynamicName(h.given)
 		s.conn.Close()
-		ps.logHandshake(s.conn.RemoteAddr(), cmp.Or(name, refused), err)
+		ps.logHandshake(s.conn.RemoteAddr(), cmp.Or(h.name, h.refused), err)
 	}
-	if isProbe := name == "" && given == nil && errors.Is(err, handshake.ErrHangup); !isProbe {
+	if !h.isProbe(err) {
 		ps.count(ps.in, err)
 	}
+}
+
+func (ps *Peers) removePending(s *pendingConn) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	ps.pending = slices.DeleteFunc(ps.pending, func(other *pendingConn) bool { return other == s })
+}
+
+// run performs the TLS handshake, if there is one, and then Erlang's.
+func (h *inboundHandshake) run() (net.Conn, dist.Result, error) {
+	ps := h.peers
+	conn, err := ps.cfg.TLS.Server(ps.ctx, h.pending.conn, ps.cfg.SetupTime)
+	if err != nil {
+		return nil, dist.Result{}, err
+	}
+	_, h.secure = conn.(*tls.Conn)
+	acceptor := handshake.Acceptor{
+		Self: ps.cfg.Self, Cookie: ps.cfg.Cookie, StepTimeout: ps.cfg.SetupTime,
+		Admit: h.admit, Rename: h.rename,
+	}
+	result, err := acceptor.Handshake(ps.ctx, conn)
+	return conn, result, err
+}
+
+// admit implements handshake.Acceptor.Admit.
+func (h *inboundHandshake) admit(peer dist.Hello) handshake.Admission {
+	ps := h.peers
+	switch {
+	case !h.secure && !ps.cfg.TLS.Plain(string(peer.Name)):
+		h.refused = peer.Name
+		return handshake.AdmitNoTLS
+	case peer.Flags.Has(dist.FlagNameMe):
+		return handshake.AdmitOK // the peer gets a unique name, so there can't be a conflict
+	}
+	h.name = peer.Name
+	ps.update(h.name, func(p *Peer) {
+		h.pending.named = true
+		h.answer = p.hello(ps.cfg.Self.Name, h.name)
+	})
+	return h.answer
+}
+
+// rename implements handshake.Acceptor.Rename.
+func (h *inboundHandshake) rename(host gen.Atom) (gen.Atom, uint32) {
+	h.given = h.peers.takeDynamicName(host)
+	return h.given.name, h.given.creation
+}
+
+// settle records in the state of the peer that the handshake has ended, and lets our own attempt continue.
+func (h *inboundHandshake) settle() {
+	if h.name == "" {
+		return
+	}
+	h.peers.update(h.name, func(p *Peer) {
+		p.settled(h.answer)
+		if p.dial == nil {
+			return
+		}
+		select {
+		case p.dial.resume <- struct{}{}:
+		default:
+		}
+	})
+}
+
+// isProbe reports whether the client only checked that the port is open.
+func (h *inboundHandshake) isProbe(err error) bool {
+	return h.name == "" && h.given == nil && errors.Is(err, handshake.ErrHangup)
 }

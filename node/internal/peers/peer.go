@@ -116,7 +116,10 @@ func (ps *Peers) evictOldest() {
 	}
 	var oldest *Peer
 	for _, p := range ps.all {
-		if p.idle() && (oldest == nil || p.past.Down.Before(oldest.past.Down)) {
+		if !p.idle() {
+			continue
+		}
+		if oldest == nil || p.past.Down.Before(oldest.past.Down) {
 			oldest = p
 		}
 	}

@@ -50,7 +50,8 @@ func (s *state) want() bool {
 // patient is true, it also returns false during an inbound handshake, because there would be two connections if both
 // handshakes succeeded.
 func (s *state) startHandshake(patient bool) bool {
-	s.handshaking = !s.up() && (s.inbound == 0 || !patient)
+	waitsForInbound := patient && s.inbound > 0
+	s.handshaking = !s.up() && !waitsForInbound
 	return s.handshaking
 }
 
@@ -78,9 +79,13 @@ func (s *state) hello(self, name gen.Atom) handshake.Admission {
 // not return AdmitAlive: the peer would confirm its new connection, and both handshakes would succeed.
 func (s *state) admission(self, name gen.Atom) handshake.Admission {
 	switch {
-	case s.replacing, s.link != linkNone && s.takeover:
+	case s.replacing:
 		return handshake.AdmitBusy
-	case s.link == linkUp, s.link == linkEnding && !s.handshaking:
+	case s.link != linkNone && s.takeover:
+		return handshake.AdmitBusy
+	case s.link == linkUp:
+		return handshake.AdmitAlive
+	case s.link == linkEnding && !s.handshaking:
 		return handshake.AdmitAlive
 	case !s.handshaking:
 		return handshake.AdmitOK
