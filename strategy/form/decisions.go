@@ -67,7 +67,7 @@ func (r *Rules) report(groups []*group, now time.Time) {
 			continue
 		}
 		x.reported = true
-		topology := x.groups[0].Topology
+		topology := x.topology
 		text := r.partition(topology, groups).list()
 		if text == "" || text == r.reported[topology] { // another group pair has reported this partition
 			continue
@@ -79,20 +79,17 @@ func (r *Rules) report(groups []*group, now time.Time) {
 		})
 	}
 	for _, f := range r.failed {
-		a, b := f.a, f.b
+		a, b := f.byName()
 		if f.reason == "" || f.reported || r.isUndecided(a, b, groups) {
 			continue
 		}
 		f.reported = true
-		if b.Name < a.Name {
-			a, b = b, a
-		}
 		reason := f.reason
 		if reason == Unreachable {
 			reason += fmt.Sprintf("; run gonode doctor %s %s to find the cause", a.Name, b.Name)
 		}
 		r.decisions = append(r.decisions, events.Decision{
-			Time: now, Kind: KindApart, Node: a.Name, Peer: b.Name, Source: a.Topology, Reason: reason,
+			Time: now, Kind: KindApart, Node: a.Name, Peer: b.Name, Source: f.topology(), Reason: reason,
 		})
 	}
 }

@@ -18,13 +18,16 @@
 //   - If two nodes can't connect, one of them stays out of the cluster. Their ports are checked about once a second,
 //     and they are connected as soon as a port responds. If one node rejects the other, the delay between attempts
 //     doubles up to 5 minutes.
-//   - Nodes that are shutting down, are hidden, or were started with -connect_all false are left alone.
+//   - Nodes that are shutting down, are hidden, or were started with -connect_all false are left alone. [Rules.Skipped]
+//     lists every node that is left out, with the reason.
 //   - If a machine fails and its node restarts elsewhere, the node is connected once the others have noticed the
 //     failure, which takes up to net_ticktime.
 //   - Healing a partition takes longer if the network failed while global was still synchronizing new connections.
 //   - If two nodes have the same name, their clusters are kept separate.
 //   - Each pair is connected explicitly, so nodes may set dist_auto_connect to never or once.
-//   - A node that is in two topologies belongs to the first one. Nodes in different topologies are not connected.
+//   - A node that is in two topologies belongs to the first one.
+//   - Nodes in different topologies are not connected, unless Erlang has already connected those topologies. A node then
+//     joins the combined cluster. Two nodes that are listed only by topologies without Form are never connected.
 package form
 
 import (

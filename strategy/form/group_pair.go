@@ -11,6 +11,7 @@ import (
 // If the groups join or a first node changes, the groupPair is no longer looked up, and forgetGroupPairs removes it.
 type groupPair struct {
 	groups   [2]*node // group.first of each group
+	topology string   // the first topology that has members in both groups; may be empty
 	state    pairState
 	retry    retry // used in state pairSplit
 	compared time.Time
@@ -42,18 +43,30 @@ const (
 	pairPartial           // some nodes can connect to the other group, and others can't
 )
 
+// keyOf returns the key of two groups in Rules.groupPairs.
+func keyOf(smaller, larger *group) [2]string { return [2]string{larger.first.Name, smaller.first.Name} }
+
+// nextJoin returns the earliest time at which the groups may be joined. The delay doubles each time they split again.
+func (x *groupPair) nextJoin() time.Time {
+	if x.joins == 0 {
+		return time.Time{}
+	}
+	return x.joined.Add(min(firstWait<<min(x.joins, 10), maxWait))
+}
+
 // groupPairOf returns the groupPair for g and h, creating it if necessary. h must be at least as large as g.
 func (r *Rules) groupPairOf(g, h *group, now time.Time) *groupPair {
-	key := [2]string{h.first.Name, g.first.Name}
+	key := keyOf(g, h)
 	x := r.groupPairs[key]
 	if x == nil {
 		x = &groupPair{groups: [2]*node{g.first, h.first}}
-		if before := r.groupPairs[[2]string{g.first.Name, h.first.Name}]; before != nil { // g used to be the larger group
+		if before := r.groupPairs[keyOf(h, g)]; before != nil { // g used to be the larger group
 			x.retry.since = before.retry.since
 		}
 		r.groupPairs[key] = x
 	}
 	x.compared = now
+	x.topology = sharedTopology(g, h)
 	if x.joined.Before(latest(g.first.Up, h.first.Up)) {
 		x.joins = 0 // one of the first nodes has reconnected since the last join, so reset the backoff
 	}

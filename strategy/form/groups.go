@@ -2,7 +2,6 @@ package form
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -14,14 +13,15 @@ import (
 type group struct {
 	members     bitset.Set
 	all         bitset.Set // the members and their peers; Erlang's global would connect a joining node to all of these
+	mesh        bitset.Set // the nodes that every member should be connected to; see meshOf
 	size        int        // number of members
 	first       *node
-	topology    string
+	topologies  []string  // the topologies of the members, sorted
+	delegates   []*node   // one node in all for each topology; see addTopologies
 	strict      bool      // prevent_overlapping_partitions is on for some member
-	missingPair *pair     // two members that aren't connected to each other; nil if there are none
+	missingPair *pair     // a member and a node in mesh that aren't connected; nil if there are none
 	ready       time.Time // the earliest time at which the group may join another
-	problem     string    // why the group must not join another; empty if it may
-	mayConflict bool      // a member reports a connection that its peer doesn't report; see compareNames
+	disputed    *node     // a member reports a connection to this node, which doesn't report it; see compareNames
 
 	taken bool // in this tick, the group was chosen for a join or is waiting for one
 }
@@ -49,6 +49,10 @@ func (r *Rules) groups() []*group {
 		r.complete(g, outsideMesh)
 		groups = append(groups, g)
 	}
+	for _, g := range groups {
+		g.mesh = meshOf(g, groups)
+		r.findMissingPair(g)
+	}
 	slices.SortFunc(groups, func(a, b *group) int {
 		return cmp.Or(cmp.Compare(b.size, a.size), strings.Compare(a.first.Name, b.first.Name))
 	})
@@ -74,7 +78,6 @@ func (r *Rules) groupOf(id int, members bitset.Set) *group {
 
 // complete fills in the fields of g that are derived from its members. It leaves the nodes in outsideMesh out of g.all.
 func (r *Rules) complete(g *group, outsideMesh bitset.Set) {
-	var unstableUntil time.Time // once one connection is lost, others may follow until this time
 	g.all = g.members
 	for id := range g.members.All() {
 		n := r.ids[id]
@@ -84,35 +87,47 @@ func (r *Rules) complete(g *group, outsideMesh bitset.Set) {
 		if g.first == nil || n.Name < g.first.Name {
 			g.first = n
 		}
-		if missing := r.missing(g, n); !missing.Empty() && g.missingPair == nil {
-			for other := range missing.All() {
-				g.missingPair = &pair{min(id, other), max(id, other)}
-				break
+	}
+	g.all = g.all.Without(outsideMesh)
+	r.addTopologies(g)
+}
+
+// findMissingPair sets g.missingPair, and g.ready, which depends on it.
+func (r *Rules) findMissingPair(g *group) {
+	var unstableUntil time.Time // once one connection is lost, others may follow until this time
+	for id := range g.members.All() {
+		n := r.ids[id]
+		if g.missingPair == nil {
+			if other := r.first(r.missing(g, n)); other != nil {
+				g.missingPair = new(pairOf(n, other))
 			}
 		}
-		if n.lostAt.IsZero() {
-			continue
+		if !n.lostAt.IsZero() {
+			g.ready = latest(g.ready, n.lostAt.Add(settleFor))
+			unstableUntil = latest(unstableUntil, n.lostAt.Add(n.view.TickTime/2))
 		}
-		g.ready = latest(g.ready, n.lostAt.Add(settleFor))
-		unstableUntil = latest(unstableUntil, n.lostAt.Add(n.view.TickTime/2))
 	}
 	if g.missingPair != nil {
 		// The group may still be splitting, so wait. Nodes may notice a dead peer up to half a net_ticktime apart.
 		g.ready = latest(g.ready, unstableUntil)
 	}
-	g.all = g.all.Without(outsideMesh)
-	g.topology = g.first.Topology
-	for id := range g.all.All() {
-		if n := r.ids[id]; n.Foreign || n.Topology != "" && n.Topology != g.topology {
-			g.problem = fmt.Sprintf("%s belongs to another topology and is connected to %s", n.Name, g.first.Name)
-			break
-		}
-	}
 }
 
-// missing returns the members of g that aren't connected to n.
+// first returns the node with the lowest ID in s, or nil if s is empty.
+func (r *Rules) first(s bitset.Set) *node {
+	for id := range s.All() {
+		return r.ids[id]
+	}
+	return nil
+}
+
+// mayBeSplitting reports whether g is strict and not fully connected. It may then be in the middle of splitting, and a join
+// would make Erlang's global module disconnect more nodes.
+func (g *group) mayBeSplitting() bool { return g.strict && g.missingPair != nil }
+
+// missing returns the nodes in g.mesh that aren't connected to n.
 func (r *Rules) missing(g *group, n *node) bitset.Set {
-	missing := g.members.Without(n.sees.Or(n.seenBy).Or(n.joining))
+	missing := g.mesh.Without(n.sees.Or(n.seenBy).Or(n.joining))
 	missing.Remove(n.id)
 	return missing
 }
@@ -133,7 +148,7 @@ func (r *Rules) connectMissingPairs(g *group, o *Orders) {
 			m := r.ids[other]
 			f := r.failed[pairOf(n, m)]
 			switch {
-			case other < id:
+			case other < id && g.members.Has(other): // each pair of members is handled once
 			case !o.due(latest(n.changedAt, m.changedAt).Add(reconnectAfter)), n.busy.Has(other):
 				result = max(result, pending)
 			case n.reaches.Has(other):

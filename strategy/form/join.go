@@ -29,12 +29,16 @@ func (r *Rules) joinAll(groups []*group, o *Orders) {
 			continue
 		}
 		chosen, waiting := []*group{largest}, []*group{}
+		widest := largest // the chosen group that is connected to the topologies of all the others
 		for _, g := range groups[i+1:] {
 			if len(waiting) == maxWaiting {
 				g.taken = true
 				continue
 			}
-			if g.taken || g.topology != largest.topology || !r.joinable(g, o) {
+			if g.taken || sharedTopology(g, largest) == "" {
+				continue
+			}
+			if mergesTopologies(g, widest) || !r.joinable(g, o) {
 				continue
 			}
 			result := ready
@@ -50,6 +54,9 @@ func (r *Rules) joinAll(groups []*group, o *Orders) {
 			g.taken = true
 			if result == ready {
 				chosen = append(chosen, g)
+				if g.newTo(widest) != nil {
+					widest = g
+				}
 			} else {
 				waiting = append(waiting, g)
 			}
@@ -58,20 +65,19 @@ func (r *Rules) joinAll(groups []*group, o *Orders) {
 	}
 }
 
-// joinable reports whether g may be joined with other groups now. A strict group must be fully connected. Otherwise, it
-// may be in the middle of splitting, and a join would make Erlang's global module disconnect more nodes.
+// joinable reports whether g may be joined with other groups now.
 func (r *Rules) joinable(g *group, o *Orders) bool {
-	if g.problem != "" || g.mayConflict || !o.due(g.ready) {
+	if g.disputed != nil || !o.due(g.ready) {
 		return false
 	}
-	return g.missingPair == nil || !g.strict
+	return !g.mayBeSplitting()
 }
 
 // compare reports whether all nodes of two groups can connect to each other, and requests probes for the pairs that
 // have no result yet.
 func (r *Rules) compare(g, h *group, o *Orders) verdict {
 	x := r.groupPairOf(g, h, o.now)
-	if x.joins > 0 && !o.due(x.joined.Add(min(firstWait<<min(x.joins, 10), maxWait))) {
+	if !o.due(x.nextJoin()) {
 		return blocked // the groups split again after their last join, so back off
 	}
 	if shared := g.all.And(h.all).Without(x.harmless); !shared.Empty() {
@@ -138,8 +144,12 @@ func (r *Rules) retryAll(g, h *group, o *Orders) verdict {
 	return ready
 }
 
-// allFail reports whether every pair of nodes between g and h has failed to connect.
-func (r *Rules) allFail(g, h *group) bool { return len(r.failedBetween(g, h)) == g.size*h.size }
+// allFail reports whether every pair of nodes between g and h has failed to connect. A pair without a member doesn't
+// count, because it can't be probed.
+func (r *Rules) allFail(g, h *group) bool {
+	outsiders := g.all.Without(g.members).Len()
+	return len(r.failedBetween(g, h)) >= g.size*h.all.Len()+outsiders*h.size
+}
 
 func (r *Rules) anyConnectable(g, h *group) bool {
 	return r.any(g, func(n *node) bool { return n.connectable.Overlaps(h.all) })

@@ -46,10 +46,10 @@ func (r *Rules) compareNames(groups []*group, o *Orders) {
 		outside := g.all.Without(g.members)
 		for id := range outside.All() {
 			j := groupIndex[id] - 1
-			if j < 0 || g.topology != groups[j].topology {
+			if j < 0 {
 				continue
 			}
-			g.mayConflict = true
+			g.disputed = r.ids[id]
 			smaller, larger := groups[max(i, j)], groups[min(i, j)]
 			x := r.groupPairOf(smaller, larger, o.now)
 			if shared := smaller.all.And(larger.all).Without(x.harmless); !shared.Empty() {

@@ -47,7 +47,7 @@ func (r *Rules) partition(topology string, groups []*group) *Partition {
 	firsts := make(map[*node]bool)
 	p := &Partition{}
 	for _, x := range r.groupPairs {
-		if x.state != pairSplit || x.groups[0].Topology != topology || x.failures < partitionAttempts || x.tried.Node == "" {
+		if x.state != pairSplit || x.topology != topology || x.failures < partitionAttempts || x.tried.Node == "" {
 			continue
 		}
 		firsts[x.groups[0]], firsts[x.groups[1]] = true, true
@@ -60,7 +60,7 @@ func (r *Rules) partition(topology string, groups []*group) *Partition {
 	}
 	size := 0
 	for _, g := range groups {
-		if g.topology != topology || !firsts[g.first] {
+		if !g.hasMembersOf(topology) || !firsts[g.first] {
 			continue
 		}
 		var part []string

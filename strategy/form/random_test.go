@@ -3,6 +3,7 @@ package form
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +16,64 @@ import (
 // This test partitions the network, heals it and restarts nodes at random. No request may cause OTP's global to
 // disconnect a healthy node, and the nodes must end up in one cluster.
 func TestClusterRecoversFromRandomFaults(t *testing.T) {
+	forEachSeed(t, func(t *testing.T, s *scenario) {
+		s.start("t", "n1..n8")
+		s.injectFaults()
+		require.Equal(t, "8*", s.groups(), s.history())
+		require.Zero(t, s.lost, s.history())
+	})
+}
+
+// The same faults never make the rules connect one topology to another.
+func TestTopologiesStayApartUnderRandomFaults(t *testing.T) {
+	forEachSeed(t, func(t *testing.T, s *scenario) {
+		s.start("a", "a1..a3")
+		s.start("b", "b1..b3")
+		s.start("c", "c1..c2")
+		s.injectFaults()
+		require.Equal(t, "a1+a2+a3 b1+b2+b3 c1+c2", s.groups(), s.history())
+		require.Zero(t, s.lost, s.history())
+	})
+}
+
+// A call has connected topology a to another topology, or to a foreign node. Each topology still ends up in one cluster
+// without a lost connection, and topology c stays apart.
+func TestConnectedTopologiesRecoverFromRandomFaults(t *testing.T) {
+	for _, caller := range []string{"b1", "foreign"} {
+		t.Run(caller, func(t *testing.T) {
+			forEachSeed(t, func(t *testing.T, s *scenario) {
+				s.minPause = time.Second // no rule can foresee that a node leaves while it is being joined
+				s.start("a", "a1..a3")
+				s.start("b", "b1..b3")
+				s.start("c", "c1..c2")
+				s.start("", "foreign")
+				s.do("connect", caller, "a1")
+				s.injectFaults()
+				for topology, members := range map[string]int{"a": 3, "b": 3, "c": 2} {
+					status := s.rules[0].Status(topology)
+					require.Equal(t, members, status.Members, s.history())
+					require.Equal(t, 1, status.Clusters, s.history())
+				}
+				require.Empty(t, s.rules[0].Skipped(), s.history())
+				require.Contains(t, strings.Fields(s.groups()), "c1+c2", s.history())
+				require.Zero(t, s.lost, s.history())
+			})
+		})
+	}
+}
+
+// scenario runs random commands in a world.
+type scenario struct {
+	*world
+	t      *testing.T
+	choose *rand.Rand
+	names  []string
+	done   []string
+
+	minPause time.Duration // the shortest time between two faults
+}
+
+func forEachSeed(t *testing.T, test func(*testing.T, *scenario)) {
 	seeds := uint64(30)
 	if testenv.Asked("long") {
 		seeds = 200
@@ -22,40 +81,52 @@ func TestClusterRecoversFromRandomFaults(t *testing.T) {
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			w, random := newWorld(), rand.New(rand.NewPCG(seed, 0))
-			names := expand([]string{"n1..n8"})
-			var done []string
-			run := func(command string, args ...string) {
-				done = append(done, fmt.Sprintf("%v %s %s", w.now.Format("04:05.000"), command, strings.Join(args, " ")))
-				_, err := w.run(command, args)
-				require.NoError(t, err)
-			}
-			run("start", names...)
-			wait := func(d time.Duration) { w.runUntil(w.now.Add(d)) }
-			wait(time.Second)
-			for range 30 {
-				wait(time.Duration(random.IntN(20_000)) * time.Millisecond)
-				random.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
-				split := 1 + random.IntN(len(names)-1)
-				switch random.IntN(5) {
-				case 0:
-					run("cut", append(append(append([]string{}, names[:split]...), "/"), names[split:]...)...)
-				case 1:
-					run("cut", names[0], "/", names[1])
-				case 2:
-					run("kill", names[0])
-					wait(time.Duration(random.IntN(3000)) * time.Millisecond)
-					run("start", names[0])
-				case 3:
-					run("leave", names[0])
-				default:
-					run("heal", append(append(append([]string{}, names...), "/"), names...)...)
-				}
-			}
-			run("heal", append(append(append([]string{}, names...), "/"), names...)...)
-			wait(6 * time.Minute)
-			require.Equal(t, "8*", w.groups(), strings.Join(done, "\n"))
-			require.Zero(t, w.lost, strings.Join(done, "\n"))
+			test(t, &scenario{world: newWorld(), t: t, choose: rand.New(rand.NewPCG(seed, 0))})
 		})
 	}
+}
+
+func (s *scenario) do(command string, args ...string) {
+	s.done = append(s.done, fmt.Sprintf("%v %s %s", s.now.Format("04:05.000"), command, strings.Join(args, " ")))
+	_, err := s.run(command, args)
+	require.NoError(s.t, err)
+}
+
+func (s *scenario) history() string { return strings.Join(s.done, "\n") }
+
+func (s *scenario) wait(d time.Duration) { s.runUntil(s.now.Add(d)) }
+
+// start starts the nodes of a topology, and gives them time to form a cluster.
+func (s *scenario) start(topology, pattern string) {
+	names := expand([]string{pattern})
+	s.names = append(s.names, names...)
+	s.do("start", append(names, "topology="+topology)...)
+	s.wait(time.Second)
+}
+
+// injectFaults causes random faults. It then heals the network, and waits until every retry is due.
+func (s *scenario) injectFaults() {
+	names := s.names
+	slash := []string{"/"}
+	for range 30 {
+		s.wait(s.minPause + time.Duration(s.choose.IntN(20_000))*time.Millisecond)
+		s.choose.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+		split := 1 + s.choose.IntN(len(names)-1)
+		switch s.choose.IntN(5) {
+		case 0:
+			s.do("cut", slices.Concat(names[:split], slash, names[split:])...)
+		case 1:
+			s.do("cut", names[0], "/", names[1])
+		case 2:
+			s.do("kill", names[0])
+			s.wait(time.Duration(s.choose.IntN(3000)) * time.Millisecond)
+			s.do("start", names[0], "topology="+s.nodes[names[0]].topology)
+		case 3:
+			s.do("leave", names[0])
+		default:
+			s.do("heal", slices.Concat(names, slash, names)...)
+		}
+	}
+	s.do("heal", slices.Concat(names, slash, names)...)
+	s.wait(6 * time.Minute)
 }

@@ -1,6 +1,7 @@
 package form
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -52,6 +53,20 @@ type failedPair struct {
 	reason    string // why they can't connect; empty until both nodes have tried
 	reported  bool
 	disturbed string // the message from reportInterference; empty if no interference was detected
+}
+
+// byName returns the two nodes, sorted by name.
+func (f *failedPair) byName() (*node, *node) {
+	if f.b.Name < f.a.Name {
+		return f.b, f.a
+	}
+	return f.a, f.b
+}
+
+// topology returns the topology under which the pair is reported.
+func (f *failedPair) topology() string {
+	a, b := f.byName()
+	return cmp.Or(a.Topology, b.Topology)
 }
 
 // failedPairOf returns the failedPair for two nodes, creating it if necessary.

@@ -32,6 +32,7 @@ type Rules struct {
 	requests  uint64
 	joins     map[string]uint64 // by topology
 	decisions []events.Decision
+	skipped   []Skipped
 }
 
 // node holds the state of one node. If the local node isn't connected to it, little more than its name is known.
@@ -55,6 +56,7 @@ type node struct {
 	watch     int       // sequence number of the latest Watch
 	watchFrom time.Time // earliest time for the next Watch; delayed after an error
 	failures  int       // consecutive Watch errors
+	watchErr  error     // the error from the last Watch
 
 	connectable bitset.Set // peers for which a probe has succeeded in either direction
 	reaches     bitset.Set // nodes to which this one can connect
@@ -138,6 +140,7 @@ func (r *Rules) reset(n *node, now time.Time) {
 	n.watching = false
 	n.watchFrom = now
 	n.failures = 0
+	n.watchErr = nil
 	r.unlink(n) // a node that restarts has to join again
 	n.changedAt, n.lostAt = now, time.Time{}
 	if !n.Up.IsZero() { // n was connected and may have restarted, which would invalidate earlier probes
@@ -262,6 +265,7 @@ func (r *Rules) clearBusy(a, b *node) {
 // watched handles the result of a Watch request.
 func (r *Rules) watched(n *node, v View, err error, now time.Time) {
 	n.watching = false
+	n.watchErr = err
 	switch {
 	case errors.Is(err, ErrNotErlang):
 		n.notErlang = true
@@ -383,6 +387,7 @@ func (r *Rules) Tick(now time.Time) Orders {
 	r.forgetGroupPairs(now)
 	r.forgetConnected()
 	r.report(groups, now)
+	r.findSkipped(groups, now)
 	return o
 }
 

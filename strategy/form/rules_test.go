@@ -39,6 +39,7 @@ import (
 //	told       the decisions since the last call
 //	status     the status of the given topology
 //	apart      the nodes that can't connect to the given node
+//	skipped    the nodes that are left out, with the reasons
 //	reset      clear the requests, probes and decisions
 func TestRules(t *testing.T) {
 	scripttest.Run(t, func() func([]string) (string, error) {
@@ -106,6 +107,12 @@ func (w *world) run(command string, args []string) (string, error) {
 		var all []string
 		for _, p := range w.rules[0].Apart(args[0]) {
 			all = append(all, p.Node+" "+p.Peer+": "+p.Reason)
+		}
+		return strings.Join(all, "; "), nil
+	case "skipped":
+		var all []string
+		for _, s := range w.rules[0].Skipped() {
+			all = append(all, s.Node+": "+s.Reason)
 		}
 		return strings.Join(all, "; "), nil
 	case "reset":
@@ -230,6 +237,8 @@ func (w *world) startAll(args []string) error {
 			model.hidden = true
 		case "alien":
 			model.notErlang = true
+		case "refuses":
+			model.refuses = true
 		case "alone":
 			model.noConnectAll = true
 		default:

@@ -22,6 +22,9 @@ type Status struct {
 	// Disturbed is set if something else is connecting the nodes and causing Erlang to disconnect healthy
 	// ones. It describes the problem and the remedy.
 	Disturbed string `json:"disturbed,omitempty"`
+	// Skipped lists the connected nodes that are left out of the cluster for other reasons, sorted by name. The engine
+	// fills it in from [Rules.Skipped].
+	Skipped []Skipped `json:"skipped,omitempty"`
 
 	Joins    uint64 `json:"joins"`    // successful Connect requests
 	Requests uint64 `json:"requests"` // total number of requests, across all topologies
@@ -51,22 +54,29 @@ func (r *Rules) Status(topology string) Status {
 	s := Status{Joins: r.joins[topology], Requests: r.requests}
 	groups := r.groups()
 	for _, g := range groups {
-		if g.topology == topology {
-			s.Members += g.size
-			s.Clusters++
-			s.Reason = cmp.Or(s.Reason, g.problem)
+		if !g.hasMembersOf(topology) {
+			continue
+		}
+		s.Clusters++
+		if largest := largestOf(topology, groups); mergesTopologies(g, largest) {
+			s.Reason = cmp.Or(s.Reason, mergeReason(g, largest))
 		}
 	}
-	s.Apart = r.pairs(func(a, _ *node) bool { return a.Topology == topology })
+	for _, n := range r.nodes {
+		if n.Topology == topology && n.isMember() {
+			s.Members++
+		}
+	}
+	s.Apart = r.pairs(func(f *failedPair) bool { return f.topology() == topology })
 	for _, f := range r.failed {
-		if f.a.Topology == topology {
+		if f.topology() == topology {
 			s.Disturbed = max(s.Disturbed, f.disturbed)
 		}
 	}
 	if s.Partition = r.partition(topology, groups); s.Partition != nil {
 		s.Apart = append(s.Apart, s.Partition.Tried)
 		for _, x := range r.groupPairs {
-			if x.state == pairSplit && x.groups[0].Topology == topology {
+			if x.state == pairSplit && x.topology == topology {
 				s.Disturbed = max(s.Disturbed, x.disturbed)
 			}
 		}
@@ -76,17 +86,14 @@ func (r *Rules) Status(topology string) Status {
 
 // Apart returns the pairs of nodes that cannot connect and that include the named node.
 func (r *Rules) Apart(name string) []Pair {
-	return r.pairs(func(a, b *node) bool { return a.Name == name || b.Name == name })
+	return r.pairs(func(f *failedPair) bool { return f.a.Name == name || f.b.Name == name })
 }
 
-func (r *Rules) pairs(match func(a, b *node) bool) []Pair {
+func (r *Rules) pairs(match func(*failedPair) bool) []Pair {
 	var all []Pair
 	for _, f := range r.failed {
-		a, b := f.a, f.b
-		if b.Name < a.Name {
-			a, b = b, a
-		}
-		if f.reason != "" && match(a, b) {
+		if f.reason != "" && match(f) {
+			a, b := f.byName()
 			all = append(all, Pair{a.Name, b.Name, f.reason})
 		}
 	}

@@ -37,13 +37,14 @@ type world struct {
 // beam is an Erlang node.
 type beam struct {
 	name, host   string
-	topology     string
+	topology     string // empty if only a topology that doesn't form a cluster lists the node
 	release      int
 	id           int64
 	up           time.Time // when the Go nodes connected to it; zero if they aren't connected
 	running      bool
 	stopping     bool
 	notErlang    bool
+	refuses      bool // Watch requests fail
 	gone         bool // missing from the Go nodes' member list
 	hidden       bool
 	noConnectAll bool // -connect_all false
@@ -147,7 +148,7 @@ func (w *world) members() []Member {
 		if n.gone {
 			continue
 		}
-		m := Member{Name: n.name, Topology: n.topology, Excluded: w.excluded[n.name], Hidden: n.hidden, Up: n.up}
+		m := Member{Name: n.name, Topology: n.topology, Foreign: n.topology == "", Excluded: w.excluded[n.name], Hidden: n.hidden, Up: n.up}
 		all = append(all, m)
 	}
 	return all
@@ -159,6 +160,9 @@ func (w *world) execute(rules *Rules, q Request) {
 		panic("a request names no nodes")
 	}
 	from := w.nodes[q.From]
+	if from.topology == "" {
+		panic("a request runs on a foreign node")
+	}
 	done := func(d time.Duration, a func() Answer) {
 		w.after(d, func() { rules.Done(q, a(), nil, w.now) })
 	}
@@ -233,6 +237,10 @@ func (w *world) answerWatches() {
 		n := o.node
 		if !n.running || n.up.IsZero() {
 			w.after(0, func() { o.rules.Done(o.Request, Answer{}, fmt.Errorf("noconnection"), w.now) })
+			return true
+		}
+		if n.refuses {
+			w.after(0, func() { o.rules.Done(o.Request, Answer{}, fmt.Errorf("not allowed"), w.now) })
 			return true
 		}
 		if n.notErlang {

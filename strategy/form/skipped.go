@@ -1,0 +1,98 @@
+package form
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Skipped is a connected node that the rules leave out of its topology's cluster. Nodes that stay out because they can't
+// connect are reported as a [Pair] or a [Partition] instead.
+type Skipped struct {
+	Node     string   `json:"node"`
+	Reason   string   `json:"reason"`
+	Topology string   `json:"-"`
+	Severity Severity `json:"-"`
+}
+
+// Severity tells whether somebody should look at a [Skipped] node.
+type Severity int
+
+// The values of Severity.
+const (
+	Expected   Severity = iota // the node is meant to stay out, or the cause is reported separately
+	Suspicious                 // a problem if it lasts longer than a restart
+	Mistake                    // the node stays out until its configuration is changed
+)
+
+// Skipped returns the nodes that the last Tick left out, sorted by name. The caller must not modify the result.
+func (r *Rules) Skipped() []Skipped { return r.skipped }
+
+// findSkipped updates r.skipped.
+func (r *Rules) findSkipped(groups []*group, now time.Time) {
+	r.skipped = nil
+	skip := func(n *node, reason string, severity Severity) {
+		if reason != "" {
+			r.skipped = append(r.skipped, Skipped{Node: n.Name, Reason: reason, Topology: n.Topology, Severity: severity})
+		}
+	}
+	for _, n := range r.nodes {
+		if n.Topology != "" && !n.Up.IsZero() {
+			reason, severity := n.whyNotMember()
+			skip(n, reason, severity)
+		}
+	}
+	for _, g := range groups {
+		for id := range g.members.All() {
+			n := r.ids[id]
+			if largest := largestOf(n.Topology, groups); largest != g {
+				reason, severity := r.whyNotJoined(g, largest, now)
+				skip(n, reason, severity)
+			}
+		}
+	}
+	slices.SortFunc(r.skipped, func(a, b Skipped) int { return strings.Compare(a.Node, b.Node) })
+}
+
+// whyNotMember returns why isMember is false for a connected node of a topology, or "" if it is true.
+func (n *node) whyNotMember() (string, Severity) {
+	switch {
+	case n.Excluded:
+		return "excluded by form_exclude", Expected
+	case n.Hidden:
+		return "running as a hidden node", Expected
+	case n.notErlang:
+		return "not an Erlang node", Expected
+	case !n.hasView && n.watchErr != nil:
+		return "the request for nodes() fails: " + n.watchErr.Error(), Suspicious
+	case !n.hasView:
+		return "no response yet to the request for nodes()", Suspicious
+	case n.view.Stopping:
+		return "shutting down", Expected
+	case !n.view.ConnectAll:
+		return "started with -connect_all false: remove that setting, or use form_exclude", Mistake
+	}
+	return "", Expected
+}
+
+// whyNotJoined returns why the rules don't try to join g to a larger group of its topology, or "" if they do.
+func (r *Rules) whyNotJoined(g, larger *group, now time.Time) (string, Severity) {
+	if mergesTopologies(g, larger) {
+		return mergeReason(g, larger), Suspicious
+	}
+	if n := cmp.Or(larger.disputed, g.disputed); n != nil {
+		return fmt.Sprintf("some nodes are connected to an earlier or a second node named %s", n.Name), Expected
+	}
+	for _, h := range []*group{larger, g} {
+		if h.mayBeSplitting() {
+			a, b := r.ids[h.missingPair[0]], r.ids[h.missingPair[1]]
+			return fmt.Sprintf("a join is unsafe until %s and %s are connected to each other", a.Name, b.Name), Expected
+		}
+	}
+	if x := r.groupPairs[keyOf(g, larger)]; x != nil && x.nextJoin().After(now) {
+		return "disconnected again after the last join, so the next one is delayed", Expected
+	}
+	return "", Expected
+}

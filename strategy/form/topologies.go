@@ -1,0 +1,88 @@
+package form
+
+import (
+	"fmt"
+	"slices"
+
+	"gonode/internal/util/bitset"
+)
+
+// This file keeps topologies apart. The rules never connect two topologies first, but Erlang does as soon as a node calls
+// one in another topology. From then on, their group may still be joined with any group that adds nothing new to it.
+
+// addTopologies fills in g.topologies and g.delegates.
+func (r *Rules) addTopologies(g *group) {
+	for id := range g.all.All() {
+		n := r.ids[id]
+		if g.members.Has(id) && !g.hasMembersOf(n.Topology) {
+			g.topologies = append(g.topologies, n.Topology)
+		}
+		// Requests never run on foreign nodes, so a pair of them can't be probed. Each therefore counts as a topology of its
+		// own, which keeps a join from connecting one to another.
+		if n.Foreign {
+			g.delegates = append(g.delegates, n)
+		} else if n.Topology != "" && !g.represents(n) {
+			g.delegates = append(g.delegates, n)
+		}
+	}
+	slices.Sort(g.topologies)
+}
+
+func (g *group) hasMembersOf(topology string) bool { return slices.Contains(g.topologies, topology) }
+
+// represents reports whether g is already connected to n's topology.
+func (g *group) represents(n *node) bool {
+	if n.Foreign {
+		return g.all.Has(n.id)
+	}
+	return slices.ContainsFunc(g.delegates, func(d *node) bool { return d.Topology == n.Topology })
+}
+
+// newTo returns a node in g whose topology h isn't connected to, or nil if there is none.
+func (g *group) newTo(h *group) *node {
+	for _, n := range g.delegates {
+		if !h.represents(n) {
+			return n
+		}
+	}
+	return nil
+}
+
+// sharedTopology returns the first topology that has members in both groups, or "" if there is none.
+func sharedTopology(g, h *group) string {
+	if i := slices.IndexFunc(g.topologies, h.hasMembersOf); i >= 0 {
+		return g.topologies[i]
+	}
+	return ""
+}
+
+// mergesTopologies reports whether joining g and h would connect topologies that neither group connects yet.
+func mergesTopologies(g, h *group) bool { return g.newTo(h) != nil && h.newTo(g) != nil }
+
+// mergeReason describes why mergesTopologies is true.
+func mergeReason(g, h *group) string {
+	return fmt.Sprintf("a join would connect %s to %s, and no topology that forms a cluster contains both",
+		g.newTo(h).Name, h.newTo(g).Name)
+}
+
+// meshOf returns the nodes that every member of g should be connected to. Normally, those are just the members. Before a
+// join, they include the foreign nodes, because the join makes Erlang's global module connect the members to those too.
+func meshOf(g *group, groups []*group) bitset.Set {
+	var foreign bitset.Set
+	for _, n := range g.delegates {
+		if n.Foreign {
+			foreign.Add(n.id)
+		}
+	}
+	mayJoin := func(h *group) bool { return h != g && sharedTopology(g, h) != "" && !mergesTopologies(g, h) }
+	if foreign.Empty() || !slices.ContainsFunc(groups, mayJoin) {
+		return g.members
+	}
+	return g.members.Or(foreign)
+}
+
+// largestOf returns the largest group with members of the topology. The groups must be sorted by size.
+func largestOf(topology string, groups []*group) *group {
+	i := slices.IndexFunc(groups, func(g *group) bool { return g.hasMembersOf(topology) })
+	return groups[i]
+}
