@@ -67,6 +67,17 @@ func TestDiscoverByDNS(t *testing.T) {
 	require.Contains(t, stderr, "gonode: discover: topology dns: dns: address records: lookup none.test. on "+server.Addr()+": no such host")
 }
 
+func TestDiscoverListsEachSRVRecordOfOneHost(t *testing.T) {
+	server := dnstest.Start(t, "app.test. 60 IN SRV 0 0 9101 one.test.", "app.test. 60 IN SRV 0 0 9102 one.test.")
+	code, stdout, stderr := runCommand(t, "discover", "-o", "ndjson", "--strategy", "dns", "-O", "server="+server.Addr(),
+		"-O", "query=app.test.", "-O", "type=SRV", "-O", "use_port=true")
+	require.Zero(t, code, stderr)
+	nodes := discoveredNodes(t, stdout)
+	require.Len(t, nodes, 2)
+	require.Contains(t, nodes[0], "-9101@one.test dns one.test:9101")
+	require.Contains(t, nodes[1], "-9102@one.test dns one.test:9102")
+}
+
 func TestDiscoverByHTTP(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/nodes" {

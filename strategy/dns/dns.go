@@ -106,23 +106,23 @@ func (s *Strategy) Check() error {
 
 // node returns the node that runs at t. The node's name is a guess unless an exact basename is configured.
 func (s *Strategy) node(q Query, t target) strategy.Node {
-	own, _, _ := strings.Cut(s.Self, "@")
+	configured := cmp.Or(q.Basename, s.Basename)
 	n := strategy.Node{
 		Origin:   fmt.Sprintf("%s record of %s", q.Type, q.Name),
-		Basename: cmp.Or(q.Basename, s.Basename, "*"),
+		Basename: cmp.Or(configured, "*"),
 	}
 	alive := n.Basename
 	if strategy.IsPattern(alive) {
+		own, _, _ := strings.Cut(s.Self, "@")
 		alive = cmp.Or(own, "node")
 	}
+	n.Name = alive + "@" + t.host
 	if q.UsePort && t.port != 0 {
-		port := strconv.Itoa(int(t.port))
-		n.Address = net.JoinHostPort(t.host, port)
-		if strategy.IsPattern(cmp.Or(q.Basename, s.Basename)) { // append the port to distinguish nodes on the same host
-			alive += "-" + port
+		n.Address = net.JoinHostPort(t.host, strconv.Itoa(int(t.port)))
+		if strategy.IsPattern(configured) { // a pattern is meant for hosts with several nodes
+			n.Name = withPort(n)
 		}
 	}
-	n.Name = alive + "@" + t.host
 	return n
 }
 
@@ -133,13 +133,18 @@ func (s *Strategy) Run(ctx context.Context, out chan<- strategy.Set) error {
 		return err
 	}
 	interval := cmp.Or(s.Interval, DefaultInterval)
-	loop := strategy.Poll{Interval: interval, Ask: s.ask}
+	names := portNames{self: s.Self}
+	loop := strategy.Poll{Interval: interval, Ask: func(ctx context.Context) (strategy.Set, error) {
+		set := s.ask(ctx)
+		names.distinguish(&set)
+		return set, nil
+	}}
 	named := hosts.Named{Find: loop.Run, Client: &epmd.Client{Port: s.EPMDPort}, Interval: interval}
 	return named.Run(ctx, out)
 }
 
 // ask runs all queries concurrently.
-func (s *Strategy) ask(ctx context.Context) (strategy.Set, error) {
+func (s *Strategy) ask(ctx context.Context) strategy.Set {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	nodes, errs := make([][]strategy.Node, len(s.Queries)), make([]error, len(s.Queries))
@@ -148,7 +153,7 @@ func (s *Strategy) ask(ctx context.Context) (strategy.Set, error) {
 		queries.Go(func() { nodes[i], errs[i] = s.lookup(ctx, q) })
 	}
 	queries.Wait()
-	return strategy.Set{Nodes: slices.Concat(nodes...), Partial: errors.Join(errs...)}, nil
+	return strategy.Set{Nodes: slices.Concat(nodes...), Partial: errors.Join(errs...)}
 }
 
 // lookup returns the nodes for a query. If it also returns an error, the list may be incomplete.
@@ -238,8 +243,8 @@ type Query struct {
 	Basename string `config:"basename"`
 
 	// UsePort connects to the port given in the SRV record instead of looking up the port in epmd. It
-	// requires TypeSRV. The node on that port reports its own name. If a host runs several nodes, set
-	// Basename to a pattern.
+	// requires TypeSRV. The node on that port reports its own name. A host may run several nodes, provided
+	// that Basename is empty or a pattern.
 	UsePort bool `config:"use_port" default:"false"`
 
 	// ByAddress resolves the targets of SRV records and uses their IP addresses in the node names, instead of

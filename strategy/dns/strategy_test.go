@@ -52,6 +52,27 @@ func TestDNSRecordsAreConvertedToNodes(t *testing.T) {
 	require.Equal(t, "address record of v4.test", set.Nodes[0].Origin)
 }
 
+// Each port of a host is a node. A node keeps its guessed name while other records come and go.
+func TestSRVRecordsOnOneHostAreSeparateNodes(t *testing.T) {
+	record := func(port string) string { return "app.test. 0 IN SRV 0 1 " + port + " one.test." }
+	server := dnstest.Start(t, record("9102"), "web.test. 0 IN SRV 0 1 9200 one.test.")
+	app := Query{Name: "app.test.", Type: TypeSRV, UsePort: true}
+	web := Query{Name: "web.test.", Type: TypeSRV, UsePort: true}
+	start := func(self, basename string, queries ...Query) *strategytest.Running {
+		return strategytest.Run(t, &Strategy{Self: self, Basename: basename, Queries: queries, Server: server.Addr(), Interval: time.Millisecond})
+	}
+	require.Equal(t, "go-9102@one.test=one.test:9102 go-9200@one.test=one.test:9200", start("go@h", "", app, web).Text())
+	require.Equal(t, "go-9102@one.test=one.test:9102", start("go@one.test", "", app).Text(), "the guess isn't the local node")
+
+	r := start("go@h", "", app)
+	r.Until("go@one.test=one.test:9102")
+	server.Set(t, record("9101"), record("9102"))
+	r.Until("go-9101@one.test=one.test:9101 go@one.test=one.test:9102")
+	require.Contains(t, start("go@h", "app", app).Next().Warning, "the SRV record for one.test:9102 is ignored")
+	server.Set(t, record("9101"))
+	r.Until("go-9101@one.test=one.test:9101")
+}
+
 // The nodes from one query are reported even if another query fails.
 func TestFailedQueryYieldsPartialSet(t *testing.T) {
 	server := dnstest.Start(t, "app.test. 0 IN A 10.0.0.1", "app.test. 0 IN AAAA fd00::1")
