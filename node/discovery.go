@@ -56,8 +56,13 @@ func (n *Node) startEngine() {
 // connectListed connects to it under that name, as any other node would, and returns an *engine.OwnNameError.
 func (n *Node) connectListed(ctx context.Context, name string) error {
 	err := n.connectUnlessAlias(ctx, name)
-	alive, _, _ := strings.Cut(name, "@")
-	if errors.Is(err, errSelf) && strings.HasPrefix(n.cfg.Name, alive+"@") {
+	if err == nil {
+		return nil
+	}
+	if explained := n.checkReplaced(ctx, name, err); explained != nil {
+		return explained
+	}
+	if errors.Is(err, errSelf) && n.mayBeListedAs(name) {
 		return &engine.OwnNameError{Name: n.cfg.Name, Err: err}
 	}
 	if nameErr := n.checkLoopbackName(name, err); nameErr != nil {
@@ -78,6 +83,32 @@ func (n *Node) connectListed(ctx context.Context, name string) error {
 		return n.explainOwnName(ctx, name, e.Other, err, failed)
 	}
 	return &engine.OwnNameError{Name: e.Other, Err: err}
+}
+
+// mayBeListedAs reports whether a listed name that leads to this node is a harmless alias, and not a wrong address.
+func (n *Node) mayBeListedAs(name string) bool {
+	alive, _, _ := strings.Cut(name, "@")
+	return strings.HasPrefix(n.cfg.Name, alive+"@") || n.engine.IsGuess(name)
+}
+
+// checkReplaced is called with the error from dialing a node. If sources list the node under other names, it checks who
+// responds under those, because a new container often gets the old one's address, but another host name. It returns an
+// *engine.ReplacedError, a more useful error than failed, or nil.
+func (n *Node) checkReplaced(ctx context.Context, name string, failed error) error {
+	var explained error
+	for _, listed := range n.engine.ListedAs(name) {
+		own, err := n.askName(ctx, listed)
+		if own == name {
+			return nil
+		}
+		if own != "" {
+			return &engine.ReplacedError{Name: own}
+		}
+		if e, ok := errors.AsType[*net.DNSError](failed); ok && e.IsNotFound { // don't advise adding a dead name to DNS
+			explained = fmt.Errorf("its host name no longer resolves, and no node responds at its listed address: %w", err)
+		}
+	}
+	return explained
 }
 
 // checkLoopbackName returns an error if a node on another host announces itself with a loopback address in its name. It
@@ -150,10 +181,25 @@ func (n *Node) connectUnlessAlias(ctx context.Context, name string) error {
 	return err
 }
 
-// probeName starts a handshake with a listed node, and aborts it as soon as the node has sent its name. It introduces
-// itself under a different name, so that the peer doesn't treat the probe as a second connection. It returns an error
-// if the node is unreachable or has a different name. Other problems are left for the real handshake to report.
+// probeName returns an error if a listed node is unreachable or has a different name. Other problems are left for the real
+// handshake to report.
 func (n *Node) probeName(ctx context.Context, listed string) error {
+	own, err := n.askName(ctx, listed)
+	e, ok := errors.AsType[*handshake.Error](err)
+	if !ok {
+		return err
+	}
+	if own == "" || own == listed {
+		return nil
+	}
+	e.Peer, e.Hint = listed, "" // both fields were based on the hostless name that askName uses
+	return err
+}
+
+// askName starts a handshake with a listed node, and aborts it as soon as the node has sent its name. It returns that name,
+// or "", and the error that ended the attempt. It introduces itself under a different name, so that the peer doesn't treat
+// the probe as a second connection.
+func (n *Node) askName(ctx context.Context, listed string) (own string, err error) {
 	// Use the same name in every attempt, because each new name would leak an atom on the peer.
 	self := fmt.Sprintf("probe-%08x-%s", crc32.ChecksumIEEE([]byte(listed)), n.cfg.Name)
 	// Leave the host out of the expected name, so that the handshake fails as soon as the peer sends its real name.
@@ -162,17 +208,14 @@ func (n *Node) probeName(ctx context.Context, listed string) error {
 		Self: dist.Hello{Name: gen.Atom(self), Flags: n.cfg.Flags, Creation: n.creation},
 		Peer: gen.Atom(alive), Cookie: n.cfg.Cookie, StepTimeout: n.cfg.SetupTime,
 	}
-	err := n.dial(ctx, gen.Atom(listed), func(nc net.Conn) error {
+	err = n.dial(ctx, gen.Atom(listed), func(nc net.Conn) error {
 		_, err := i.Handshake(ctx, nc)
 		return err
 	})
 	if e, ok := errors.AsType[*handshake.Error](err); ok {
-		if e.Other == "" || e.Other == listed {
-			return nil
-		}
-		e.Peer, e.Hint = listed, "" // both fields were based on the hostless name used above
+		return e.Other, err
 	}
-	return err
+	return "", err
 }
 
 // ask sends a cluster formation request to an Erlang node. It also adopts that node's tick time, because the node would

@@ -3,12 +3,17 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"gonode/events"
 	"gonode/internal/testkit/freeport"
 	"gonode/strategy"
+	"gonode/strategy/engine"
 )
 
 // A strategy may list a node under an IP address that differs from the host in its real name. This also applies to the
@@ -84,4 +89,76 @@ func TestShortNameNodesListedByAddressAreConnected(t *testing.T) {
 	require.Equal(t, "b@two", a.Nodes()[0].Name)
 	require.ErrorContains(t, a.Connect(testContext(t), "c@10.0.0.3"), "long and short node names do not mix")
 	require.Empty(t, long.Nodes())
+}
+
+// A new container has the address of the old one, but another host name, and the old name no longer resolves.
+func TestReplacementOfNodeListedByAddressIsConnected(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []string{"epmd", "address", "guess"} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			port, address := freeport.Get(), fmt.Sprintf("127.0.0.1:%d", freeport.Get())
+			var running atomic.Value // the name that resolves
+			container := func(name string) *Node {
+				running.Store(name)
+				return start(t, name, port, func(cfg *Config) { cfg.Listen = address })
+			}
+			listed := map[string]strategy.Node{
+				"epmd":    {Name: "app@10.0.0.2"},
+				"address": {Name: "app@10.0.0.2", Address: address},
+				"guess":   {Name: "go@10.0.0.2", Address: address, Basename: "*"},
+			}[kind]
+			old := container("app@old")
+			a := start(t, "a@one", port, func(cfg *Config) {
+				cfg.Listen = "127.0.0.1:0"
+				cfg.MeshInterval = -1
+				cfg.Topologies = strategy.Sources(strategy.Func(func(ctx context.Context, out chan<- strategy.Set) error {
+					return strategy.Send(ctx, out, strategy.Set{Nodes: []strategy.Node{listed}})
+				}))
+				cfg.Resolve = func(_ context.Context, name string) (string, error) {
+					if name == running.Load() || kind == "epmd" && name == listed.Name {
+						return address, nil
+					}
+					return "", &net.DNSError{Err: "no such host", Name: name, IsNotFound: true}
+				}
+			})
+			require.NoError(t, a.Discovery().WaitMembers(testContext(t), 0))
+			require.NoError(t, a.Discovery().WaitMembers(testContext(t), 1))
+			sub := a.Events().Subscribe(testContext(t), events.Discovery())
+			defer sub.Close()
+			await := func(kind, node string) events.Decision {
+				for {
+					if d := next[events.Decision](t, sub); d.Kind == kind && d.Node == node {
+						return d
+					}
+				}
+			}
+
+			running.Store("")
+			require.NoError(t, old.Shutdown(testContext(t)))
+			require.NotContains(t, await(engine.KindFailed, "app@old").Reason, "no such host")
+
+			container("app@new")
+			require.Equal(t, "it has been replaced by app@new", await(engine.KindUnwanted, "app@old").Reason)
+			require.Equal(t, "app@new", await(engine.KindRenamed, listed.Name).Peer)
+			require.NoError(t, a.Discovery().WaitMembers(testContext(t), 1))
+			status := a.Discovery().Status()
+			require.Len(t, status, 1)
+			require.Equal(t, "app@new", status[0].Node)
+			require.Equal(t, listed.Name, status[0].Wants[0].Listed)
+		})
+	}
+}
+
+// An SRV record may lead to the local node under any guessed name.
+func TestOwnPortUnderGuessedNameIsNotMissing(t *testing.T) {
+	t.Parallel()
+	source := make(fakeStrategy)
+	a := start(t, "a@127.0.0.1", freeport.Get(), discovers(source, engine.PruneNever))
+	sub := a.Events().Subscribe(t.Context(), events.Discovery())
+	defer sub.Close()
+	source <- strategy.Set{Nodes: []strategy.Node{{Name: "a-9100@127.0.0.1", Address: a.Addr().String(), Basename: "*"}}}
+	require.Equal(t, engine.KindWanted, next[events.Decision](t, sub).Kind)
+	require.Equal(t, engine.KindRenamed, next[events.Decision](t, sub).Kind)
+	require.Empty(t, a.Discovery().Status())
 }

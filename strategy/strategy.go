@@ -120,6 +120,16 @@ type Set struct {
 	// Warning describes a likely configuration mistake, such as a selector that matches nothing. A warning
 	// does not make the set partial.
 	Warning string
+
+	// Skipped lists what the strategy has found, but leaves out of Nodes on purpose, such as a pod that isn't ready. The
+	// engine reports it in explanations, and logs it at level Info if it lasts.
+	Skipped []Skipped
+}
+
+// Skipped is a node or a host that a strategy leaves out.
+type Skipped struct {
+	Name   string // the full node name, or only the host if the names of its nodes are unknown
+	Reason string
 }
 
 // ErrPending is the value of Set.Partial while a strategy is still waiting for its first results. It is not

@@ -30,8 +30,8 @@ type Config struct {
 	Mesh strategy.Strategy
 
 	// Connect connects to the named node. It returns nil if the node is connected, regardless of which side
-	// opened the connection, and an *[OwnNameError] if the node turns out to have a different name. The
-	// engine calls it concurrently for different nodes. It must return when ctx is done.
+	// opened the connection, and an *[OwnNameError] if the node turns out to have a different name. It
+	// may also return a *[ReplacedError]. The engine calls it concurrently for different nodes. It must return when ctx is done.
 	Connect func(ctx context.Context, name string) error
 
 	// Disconnect closes the connection to the named node. It returns false if it kept the connection because

@@ -57,8 +57,9 @@ type core struct {
 	missing int             // number of nodes that should be connected but are not
 	failing int             // number of missing nodes with at least one failed dial
 
-	shortage  outage // fewer than minMembers are connected
-	hadEnough bool   // minMembers have been connected at some time
+	shortage  outage          // fewer than minMembers are connected
+	hadEnough bool            // minMembers have been connected at some time
+	skips     map[skip]outage // the nodes that are left out; see checkSkipped
 
 	decisions []events.Decision // for the engine to publish
 	entries   []logEntry        // for the engine to log
@@ -197,6 +198,10 @@ func (c *core) dialed(name string, err error, now time.Time) {
 	}
 	if renamed, ok := errors.AsType[*OwnNameError](err); ok {
 		c.rename(t, renamed, now)
+		return
+	}
+	if _, ok := errors.AsType[*ReplacedError](err); ok {
+		c.replaced(t, err, now)
 		return
 	}
 	c.backOff(t, now) // even if err is nil, which means that the node connected and has already gone down again

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"errors"
 	"net/netip"
 	"path"
@@ -23,6 +24,15 @@ func (e *OwnNameError) Error() string { return e.Err.Error() }
 
 // Unwrap returns Err.
 func (e *OwnNameError) Unwrap() error { return e.Err }
+
+// ReplacedError is returned by Config.Connect when a node is unreachable under its real name, and a different node responds
+// under the name that its source lists; see [Engine.ListedAs]. The engine then dials the listed name again.
+type ReplacedError struct {
+	Name string // the real name of the new node
+}
+
+// Error implements error.
+func (e *ReplacedError) Error() string { return "it has been replaced by " + e.Name }
 
 // AbsentError is returned by Config.Connect when the node's host responds but has no node with that name.
 type AbsentError struct{ Err error }
@@ -99,6 +109,32 @@ func (c *core) rename(t *target, e *OwnNameError, now time.Time) {
 	}
 }
 
+// replaced handles a ReplacedError.
+func (c *core) replaced(t *target, err error, now time.Time) {
+	for _, w := range t.wants {
+		if w.Listed != "" {
+			c.record(t, events.Decision{Time: now, Kind: KindUnwanted, Source: w.Source, Reason: err.Error()})
+		}
+	}
+	c.backOff(t, now) // in case a source also lists the old name itself
+	c.restore(t, now)
+}
+
+// listedAs implements Engine.ListedAs.
+func (c *core) listedAs(name string) []string {
+	t := c.targets[name]
+	if t == nil {
+		return nil
+	}
+	var names []string
+	for _, w := range t.wants {
+		if w.Listed != "" && !slices.Contains(names, w.Listed) {
+			names = append(names, w.Listed)
+		}
+	}
+	return names
+}
+
 // restore undoes rename after t has become unreachable, by moving t.wants back to the names that the sources list. The node
 // may have a new name by now, or there may be several nodes at the listed address.
 func (c *core) restore(t *target, now time.Time) {
@@ -120,14 +156,25 @@ func (c *core) move(w Want, t *target, listed string) {
 	if slices.ContainsFunc(t.wants, func(other Want) bool { return other.Source == w.Source }) {
 		return
 	}
-	w.Listed = listed
-	if w.basename == "" {
-		w.Address = "" // without an address, the next dial looks the node up by its name, as other nodes do
-	}
-	t.wants = append(t.wants, w)
+	t.wants = append(t.wants, w.under(listed))
 	t.sortWants()
 	t.unwantedSince = time.Time{}
 	t.kept = ""
+}
+
+// under returns w with Listed set to the given name, and with the address at which to dial the node.
+func (w Want) under(listed string) Want {
+	address := cmp.Or(w.listedAddress, w.Address)
+	w.Listed = listed
+	if listed == "" {
+		w.Address, w.listedAddress = address, ""
+		return w
+	}
+	w.listedAddress = address
+	if w.basename == "" {
+		w.Address = "" // without an address, the next dial looks the node up by its real name, as other nodes do
+	}
+	return w
 }
 
 // ownName returns the real name of the node that a source lists under the given name.

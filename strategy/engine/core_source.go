@@ -31,9 +31,10 @@ type source struct {
 	suspect *suspect // the last result, if it still needs confirmation
 	emptied bool     // the source listed nodes earlier, but lists none now
 
-	warning     string // Set.Warning of the last result
-	hasAnswered bool   // the source has returned a complete result at least once
-	hasWorked   bool   // the source has listed nodes at least once without an error or a warning
+	warning     string             // Set.Warning of the last result
+	skipped     []strategy.Skipped // Set.Skipped of the last result
+	hasAnswered bool               // the source has returned a complete result at least once
+	hasWorked   bool               // the source has listed nodes at least once without an error or a warning
 	outage      outage
 }
 
@@ -55,6 +56,7 @@ func (c *core) startSource(name string) {
 	s.err = strategy.ErrPending
 	s.failing = false
 	s.suspect = nil
+	s.skipped = nil
 	s.warning, s.hasAnswered, s.hasWorked, s.outage = "", false, false, outage{}
 }
 
@@ -97,6 +99,9 @@ func (c *core) answered(name string, set strategy.Set, now time.Time) {
 	s := c.sources[name]
 	s.Last = now.UTC()
 	nodes := c.accept(s, set, now)
+	// A strategy may have sent the result only to update Skipped, so such a result confirms nothing.
+	confirms := slices.Equal(set.Skipped, s.skipped)
+	s.skipped = set.Skipped
 	err := set.Partial
 	if err != nil {
 		s.Failures++
@@ -104,7 +109,7 @@ func (c *core) answered(name string, set strategy.Set, now time.Time) {
 	} else {
 		s.Answers++
 		s.hasAnswered = true
-		err = s.check(nodes, now)
+		err = s.check(nodes, confirms, now)
 	}
 	c.apply(s, nodes, err, now)
 }
@@ -147,17 +152,18 @@ func (c *core) accept(s *source, set strategy.Set, now time.Time) map[string]str
 var errEmptied = errors.New("the strategy no longer lists any nodes; connected nodes are kept unless they are pruned")
 
 // check returns an error if a complete result is suspect and not yet confirmed.
-func (s *source) check(nodes map[string]strategy.Node, now time.Time) error {
+func (s *source) check(nodes map[string]strategy.Node, confirms bool, now time.Time) error {
 	if s.Name == meshName || 2*len(nodes) >= s.Nodes {
 		s.suspect = nil
 		return nil
 	}
 	sameName := func(strategy.Node, strategy.Node) bool { return true }
 	if s.suspect == nil || !maps.EqualFunc(s.suspect.nodes, nodes, sameName) {
-		s.suspect = &suspect{since: now}
+		s.suspect = &suspect{since: now, answers: 1}
+	} else if confirms {
+		s.suspect.answers++
 	}
 	s.suspect.nodes = nodes
-	s.suspect.answers++
 	if s.suspect.answers == suspectAnswers {
 		s.suspect = nil
 		return nil
@@ -243,13 +249,10 @@ func (c *core) add(s *source, name string, n strategy.Node, now time.Time) {
 // wantOf returns the Want for n, a node that s lists. name is the node's real name, which may differ from n.Name.
 func wantOf(s *source, name string, n strategy.Node) Want {
 	w := Want{Source: s.Name, Origin: n.Origin, Address: n.Address, basename: n.Basename}
-	if n.Name != name {
-		w.Listed = n.Name
-		if n.Basename == "" {
-			w.Address = ""
-		}
+	if n.Name == name {
+		return w
 	}
-	return w
+	return w.under(n.Name)
 }
 
 // sortWants sorts t.wants by source name, with the mesh last.

@@ -97,6 +97,8 @@ func (s *script) event(event string, args []string, now time.Time) error {
 		s.publish(args[0], strategy.Set{Nodes: nodesOf(args[1:]), Partial: errors.New("timeout")}, now)
 	case "warning":
 		s.publish(args[0], strategy.Set{Nodes: nodesOf(args[1:]), Warning: "no pod matches"}, now)
+	case "skip":
+		s.publish(args[0], strategy.Set{Nodes: nodesOf(args[2:]), Skipped: []strategy.Skipped{{Name: args[1], Reason: "not ready"}}}, now)
 	case "nxdomain":
 		s.publish(args[0], strategy.Set{Partial: errors.Join(&net.DNSError{Err: "no such host", IsNotFound: true})}, now)
 	case "noepmd", "nohost":
@@ -133,6 +135,8 @@ func (s *script) event(event string, args []string, now time.Time) error {
 		s.core.dialed(args[0], &AbsentError{errors.New("no such node")}, now)
 	case "renamed":
 		s.core.dialed(args[0], &OwnNameError{args[1], errors.New("wrong name")}, now)
+	case "replaced":
+		s.core.dialed(args[0], &ReplacedError{args[1]}, now)
 	case "refuse":
 		s.core.dialed(args[0], &handshake.Error{Kind: handshake.ErrCookie}, now)
 	case "disconnected":
@@ -159,6 +163,7 @@ func (s *script) tick(now time.Time) string {
 	var did []string
 	o := s.core.tick(now)
 	s.core.checkFailures(now, new(actions)) // the wake time is tested in TestWarnsOnlyAfterNodeHadTimeToRestart
+	s.core.checkSkipped(nil, now, new(actions))
 	if s.quiet {
 		return ""
 	}

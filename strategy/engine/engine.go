@@ -17,12 +17,14 @@
 // exit before their source notices, so a failed dial to one causes no [KindFailed] decision for the first minute.
 //
 // If a source lists a node by IP address but the node's name contains a host name, the engine switches to the real name,
-// which it learns from the handshake. That host name must be resolvable.
+// which it learns from the handshake. That host name must be resolvable. If another node takes over the address, the
+// engine switches to that node.
 //
 // Each decision is logged and passed to [Config.Observer]. Recent decisions are kept for [Engine.Explain].
 // The engine logs a warning at once for a mistake such as a wrong cookie, and for a member that stops responding.
 // It warns after 45 seconds about what a restart could explain: an unreachable node, a failure of a source that has
 // worked, or too few members. Nodes that have closed their connection and are no longer listed cause no warning.
+// A node that a strategy or forming leaves out is logged once, with the reason.
 package engine
 
 import (
@@ -37,6 +39,7 @@ import (
 	"time"
 
 	"gonode/dist/handshake"
+	"gonode/strategy"
 )
 
 // An Engine connects to the nodes that its sources list, and keeps reconnecting for as long as they are
@@ -149,6 +152,7 @@ func (e *Engine) tick(ctx context.Context) (changed <-chan struct{}, timer <-cha
 	actions := e.core.tick(now)
 	requests := e.form(now, &actions)
 	e.core.checkFailures(now, &actions)
+	e.core.checkSkipped(e.formation.skipped, now, &actions)
 	e.notify()
 	changed = e.changed
 	e.mu.Unlock()
@@ -261,6 +265,21 @@ func (e *Engine) Accepts(listed, own string) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.core.accepts(listed, own)
+}
+
+// ListedAs returns the other names under which sources list the node, such as one with its IP address.
+func (e *Engine) ListedAs(name string) []string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.core.listedAs(name)
+}
+
+// IsGuess reports whether a source knows only the address of the listed node, and has guessed its name.
+func (e *Engine) IsGuess(listed string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	t := e.core.targets[listed]
+	return t != nil && slices.ContainsFunc(t.wants, func(w Want) bool { return w.Address != "" && strategy.IsPattern(w.basename) })
 }
 
 // MayBeAlias reports whether the listed name may refer to the same node as another listed name, because the

@@ -17,6 +17,7 @@ import (
 type formation struct {
 	rules   *form.Rules
 	sources []strategy.Source // the sources that set Form
+	skipped []form.Skipped    // the connected nodes that were left out at the last tick
 	used    bool              // there were such sources at the last tick, so the rules may still have members to remove
 }
 
@@ -36,6 +37,7 @@ func (e *Engine) form(now time.Time, o *actions) []form.Request {
 	}
 	f.rules.Update(members, now)
 	next := f.rules.Tick(now)
+	f.skipped = slices.Concat(f.rules.Skipped(), f.listedTwice(e.core.targets))
 	if !next.Wake.IsZero() {
 		o.wakeAt(next.Wake)
 	}
@@ -75,6 +77,36 @@ func (f *formation) member(t *target) form.Member {
 	return m
 }
 
+// listedTwice returns the connected nodes that a source with Form set lists, but that belong to an earlier source's cluster.
+func (f *formation) listedTwice(targets map[string]*target) []form.Skipped {
+	var skipped []form.Skipped
+	for _, s := range f.sources {
+		for _, t := range targets {
+			if t.up && t.cluster != s.Name && t.isListedBy(s.Name) {
+				reason := "already in topology " + t.cluster
+				skipped = append(skipped, form.Skipped{Node: t.name, Topology: s.Name, Reason: reason, Severity: form.Expected})
+			}
+		}
+	}
+	return skipped
+}
+
+func (t *target) isListedBy(source string) bool {
+	return slices.ContainsFunc(t.wants, func(w Want) bool { return w.Source == source })
+}
+
+// skippedIn returns the nodes that are left out of a source's cluster, sorted by name.
+func (f *formation) skippedIn(source string) []form.Skipped {
+	var skipped []form.Skipped
+	for _, s := range f.skipped {
+		if s.Topology == source {
+			skipped = append(skipped, s)
+		}
+	}
+	slices.SortFunc(skipped, func(a, b form.Skipped) int { return strings.Compare(a.Node, b.Node) })
+	return skipped
+}
+
 // matches reports whether name matches any of the comma-separated patterns.
 func matches(patterns, name string) bool {
 	return slices.ContainsFunc(strings.Split(patterns, ","), func(pattern string) bool {
@@ -89,6 +121,7 @@ func (e *Engine) sourceStatus() []SourceStatus {
 	for i := range all {
 		if slices.ContainsFunc(e.formation.sources, func(s strategy.Source) bool { return s.Name == all[i].Name }) {
 			status := e.formation.rules.Status(all[i].Name)
+			status.Skipped = e.formation.skippedIn(all[i].Name)
 			all[i].Form = &status
 		}
 	}
@@ -106,6 +139,8 @@ func (s *SourceStatus) cluster() string {
 		return fmt.Sprintf("%d Erlang nodes in %d clusters, which can't be joined: %s", f.Members, f.Clusters, f.Reason)
 	case f.Partition != nil:
 		return fmt.Sprintf("%d Erlang nodes in %d clusters, which can't reach each other", f.Members, f.Clusters)
+	case f.Members == 0 && len(f.Skipped) > 0:
+		return "no cluster is formed"
 	case f.Clusters > 1:
 		return fmt.Sprintf("%d Erlang nodes in %d clusters", f.Members, f.Clusters)
 	}

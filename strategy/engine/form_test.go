@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -23,11 +24,17 @@ type beams struct {
 	version int64
 	changed chan struct{}
 	apart   []string // nodes that can't connect to each other
+	alone   []string // nodes with -connect_all false
+	frozen  []string // nodes that don't respond
 }
 
 // Ask implements Config.Ask.
 func (b *beams) Ask(ctx context.Context, q form.Request) (form.Answer, error) {
 	<-time.After(time.Millisecond)
+	if slices.Contains(b.frozen, q.From) {
+		<-ctx.Done()
+		return form.Answer{}, ctx.Err()
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	q.To = slices.DeleteFunc(slices.Clone(q.To), func(name string) bool {
@@ -47,7 +54,7 @@ func (b *beams) Ask(ctx context.Context, q form.Request) (form.Answer, error) {
 			}
 		}
 		return form.Answer{
-			View: form.View{Nodes: slices.Clone(b.sees[q.From]), Version: b.version, ConnectAll: true, Strict: true},
+			View: form.View{Nodes: slices.Clone(b.sees[q.From]), Version: b.version, ConnectAll: !slices.Contains(b.alone, q.From), Strict: true},
 		}, nil
 	case form.Connect:
 		for _, name := range q.To {
@@ -189,4 +196,27 @@ func TestNodeRejoinsWhileSourceFails(t *testing.T) {
 			require.Equal(t, "[b@h c@h]", b.of("a@h"), "it was down for %v", down)
 		})
 	}
+}
+
+// Once a topology is removed, its nodes get no more requests, and its missing nodes are no longer dialed.
+func TestWorkEndsWhenTopologyIsRemoved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld("a@h", "b@h", "c@h")
+		b := &beams{sees: map[string][]string{}, version: 1, changed: make(chan struct{}), apart: []string{"b@h", "c@h"}}
+		var asked atomic.Int64
+		ask := func(ctx context.Context, q form.Request) (form.Answer, error) {
+			asked.Add(1)
+			return b.Ask(ctx, q)
+		}
+		shop := strategy.Source{Name: "shop", Strategy: list("a@h", "b@h", "c@h", "down@h"), Form: true}
+		e := w.run(t, Config{Sources: []strategy.Source{shop}, Ask: ask})
+		time.Sleep(time.Minute)
+		require.NoError(t, e.Reconfigure(nil, PruneNever, 0))
+		time.Sleep(time.Second)
+		requests, dials := asked.Load(), w.dialed("down@h")
+		b.stop("a@h")
+		time.Sleep(time.Minute)
+		require.Equal(t, requests, asked.Load())
+		require.Equal(t, dials, w.dialed("down@h"))
+	})
 }

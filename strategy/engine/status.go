@@ -51,7 +51,8 @@ type Want struct {
 	Listed  string `json:"listed,omitempty"`  // the listed name, if it differs from the node's real name
 	Missing bool   `json:"missing,omitempty"` // the node is missing from the last result, which was partial or suspect
 
-	basename string // strategy.Node.Basename
+	basename      string // strategy.Node.Basename
+	listedAddress string // strategy.Node.Address, if Listed is set
 }
 
 // Status is what the engine knows about a node.
@@ -89,6 +90,9 @@ type Explanation struct {
 	Sources []SourceStatus    `json:"sources"` // all sources, since any failed source may be the cause
 	History []events.Decision `json:"history"` // recent decisions about the node, oldest first
 
+	// Skipped lists the sources that have found the node, but leave it out on purpose.
+	Skipped []Skip `json:"skipped,omitempty"`
+
 	// Apart lists the pairs of nodes that cannot connect to each other and that include the explained node. It is set
 	// only if the engine is forming their cluster.
 	Apart []form.Pair `json:"apart,omitempty"`
@@ -119,6 +123,9 @@ func (e Explanation) String() string {
 		}
 		line("wanted by "+w.Source, w.Origin, listed, missing)
 	}
+	for _, s := range e.Skipped {
+		line("skipped by " + s.Source + ": " + s.Reason)
+	}
 	for _, p := range e.Apart {
 		line(fmt.Sprintf("%s and %s can't connect to each other: %s", p.Node, p.Peer, p.Reason))
 	}
@@ -131,6 +138,9 @@ func (e Explanation) String() string {
 			name = "other members"
 		}
 		line(fmt.Sprintf("%s: %d nodes", name, s.Nodes), s.Error, s.Refused, s.cluster())
+		for _, text := range s.leftOut(e.Node) {
+			line(text)
+		}
 	}
 	for _, d := range e.History {
 		line(d.Time.UTC().Format("15:04:05.000") + " " + d.String())
@@ -214,6 +224,7 @@ func (c *core) sourceStatus() []SourceStatus {
 
 func (c *core) explain(name string, now time.Time) Explanation {
 	e := Explanation{Status: Status{Node: name}, Sources: c.sourceStatus(), History: []events.Decision{}}
+	e.Skipped = c.skipsOf(name)
 	if t := c.targets[name]; t != nil {
 		e.Status, e.History = c.statusOf(t, now), slices.Clone(t.history)
 		return e
@@ -223,18 +234,29 @@ func (c *core) explain(name string, now time.Time) Explanation {
 		e.Because = err.Error()
 	} else if name == c.self {
 		e.Because = "it is this node"
+	} else if len(e.Skipped) > 0 {
+		e.Because = "no strategy lists it"
 	} else if slices.ContainsFunc(e.Sources, func(s SourceStatus) bool { return s.Name != meshName && s.Error != "" }) {
 		e.Because += ", but some strategies are not responding"
 	}
 	return e
 }
 
-// address returns the first address that a source provides for the node.
+// address returns the first address that a source provides for the node, which may be given by its real or its listed name.
 func (c *core) address(name string) string {
-	if t := c.targets[name]; t != nil {
-		for _, w := range t.wants {
-			if w.Address != "" {
-				return w.Address
+	t := c.targets[name]
+	if t == nil {
+		return ""
+	}
+	for _, w := range t.wants {
+		if w.Address != "" {
+			return w.Address
+		}
+	}
+	if own := c.targets[t.own]; own != nil {
+		for _, w := range own.wants {
+			if w.Listed == name && w.listedAddress != "" {
+				return w.listedAddress
 			}
 		}
 	}

@@ -211,12 +211,15 @@ func (r *runner) readHosts(ctx context.Context) {
 
 // set returns the currently known nodes.
 func (r *runner) set() strategy.Set {
-	lists, errs := [][]strategy.Node{r.nodes}, []error{r.files.err}
+	lists := [][]strategy.Node{r.nodes}
+	errs := []error{r.files.err}
+	warning := ""
 	for _, h := range r.hosts.All() {
 		lists = append(lists, h.Nodes)
+		warning = cmp.Or(warning, h.Warning())
 		if h.Err != nil {
 			errs = append(errs, fmt.Errorf("host %s: %w", h.Name, h.Err))
 		}
 	}
-	return strategy.Set{Nodes: strategy.Merge(lists...), Partial: errors.Join(errs...)}
+	return strategy.Set{Nodes: strategy.Merge(lists...), Partial: errors.Join(errs...), Warning: warning}
 }

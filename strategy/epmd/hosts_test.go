@@ -90,6 +90,28 @@ func TestFollowsChangesToHostsFile(t *testing.T) {
 	})
 }
 
+func TestHostRemovedFromFileIsNoLongerPolled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "hosts")
+		write(t, path, "a.\nb.\n")
+		client := &anyHost{}
+		r := strategytest.Run(t, &Strategy{HostsFiles: []string{path}, Client: client})
+		r.Until("na@a nb@b")
+		write(t, path, "b.\n")
+		r.Until("nb@b")
+		synctest.Wait()
+		client.mu.Lock()
+		clear(client.asked)
+		client.mu.Unlock()
+		for range 5 {
+			r.Next()
+		}
+		r.Stop()
+		require.Contains(t, client.asked, "b")
+		require.NotContains(t, client.asked, "a")
+	})
+}
+
 func TestUnresponsiveHostInFileDoesNotDelayOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "hosts")

@@ -138,7 +138,9 @@ func TestLimitsNamesPerHost(t *testing.T) {
 		}
 		client := &fakeHosts{names: map[string]string{"one": names.String()}}
 		r := strategytest.Run(t, &Strategy{Hosts: []string{"one"}, Client: client})
-		require.Len(t, r.Next().Nodes, hosts.MaxNames)
+		set := r.Next()
+		require.Len(t, set.Nodes, hosts.MaxNames)
+		require.Equal(t, "epmd on one lists more than 1000 nodes; the rest are ignored", set.Warning)
 	})
 }
 

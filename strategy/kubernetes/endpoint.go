@@ -178,8 +178,44 @@ func (s *Strategy) filter(found []endpoint) []endpoint {
 		if want == FamilyAny && e.pod != "" {
 			want = families[e.namespace+"/"+e.pod]
 		}
-		return !e.ready && !s.NotReady && s.Lookup != LookupPods || want != FamilyAny && e.family() != want
+		if s.waitsFor(e) {
+			return true
+		}
+		return want != FamilyAny && e.family() != want
 	})
+}
+
+// skipped returns the hosts of the pods that have no endpoint left after filter, sorted by name.
+func (s *Strategy) skipped(found []endpoint) []strategy.Skipped {
+	owner := func(e endpoint) string { return e.namespace + "/" + cmp.Or(e.pod, e.address) }
+	isUsed := make(map[string]bool)
+	for _, e := range s.filter(found) {
+		isUsed[owner(e)] = true
+	}
+	var skipped []strategy.Skipped
+	for _, e := range found {
+		if isUsed[owner(e)] {
+			continue
+		}
+		host, err := s.host(e)
+		if err != nil {
+			host = e.address
+		}
+		reason := fmt.Sprintf("its pod has no address in the family %s", s.Family)
+		if s.waitsFor(e) {
+			reason = "its pod is not ready: if nodes become ready by joining the cluster, set not_ready"
+		}
+		skipped = append(skipped, strategy.Skipped{Name: host, Reason: reason})
+	}
+	slices.SortFunc(skipped, func(a, b strategy.Skipped) int {
+		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.Reason, b.Reason))
+	})
+	return slices.Compact(skipped)
+}
+
+// waitsFor reports whether e is left out until it is ready.
+func (s *Strategy) waitsFor(e endpoint) bool {
+	return !e.ready && !s.NotReady && s.Lookup != LookupPods
 }
 
 // family returns the family of the address, or FamilyAny if it isn't an IP address.

@@ -224,7 +224,7 @@ func (s *Strategy) Run(ctx context.Context, out chan<- strategy.Set) error {
 	return named.Run(ctx, out)
 }
 
-// follow sends a new set whenever a change to m affects the nodes, the error or the warning.
+// follow sends a new set whenever a change to m affects the set.
 func (s *Strategy) follow(ctx context.Context, m *mirror, out chan<- strategy.Set) error {
 	log := changeLog{log: s.Logger}
 	var last strategy.Set
@@ -240,20 +240,28 @@ func (s *Strategy) follow(ctx context.Context, m *mirror, out chan<- strategy.Se
 		}
 		nodes, nameless := s.nodes(found)
 		log.add(err, len(nodes), nameless)
-		set := strategy.Set{Nodes: nodes, Partial: err}
+		set := strategy.Set{Nodes: nodes, Partial: err, Skipped: s.skipped(found)}
 		if known {
 			set.Warning = s.warning(len(found), len(nodes), nameless)
 		}
-		if sent && slices.Equal(nodes, last.Nodes) && errorText(err) == errorText(last.Partial) && set.Warning == last.Warning {
+		if sent && sameSet(set, last) {
 			continue
 		}
 		last = set
 		last.Nodes = slices.Clone(nodes) // copy, because the receiver may modify the slice
+		last.Skipped = slices.Clone(set.Skipped)
 		if err := strategy.Send(ctx, out, set); err != nil {
 			return err
 		}
 		sent = true
 	}
+}
+
+func sameSet(a, b strategy.Set) bool {
+	if !slices.Equal(a.Nodes, b.Nodes) || !slices.Equal(a.Skipped, b.Skipped) {
+		return false
+	}
+	return errorText(a.Partial) == errorText(b.Partial) && a.Warning == b.Warning
 }
 
 // warning explains why there are no nodes, or why some endpoints yield no node name. It returns "" if there is no problem.

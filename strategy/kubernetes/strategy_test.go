@@ -57,6 +57,8 @@ func follow(t *testing.T, s *Strategy, m *mirror) (next func() string) {
 			}
 			if set.Warning != "" {
 				words = append(words, "? "+set.Warning)
+			} else if len(set.Skipped) > 0 {
+				words = append(words, "- "+set.Skipped[0].Name+": "+set.Skipped[0].Reason)
 			}
 			return "[" + strings.Join(words, " ") + "]"
 		case <-time.After(time.Hour):
@@ -110,6 +112,23 @@ func TestSendsNodeSetWhenEndpointsChange(t *testing.T) {
 
 		require.Equal(t, 4, strings.Count(log.String(), "request to Kubernetes failed"), log.String())
 		require.Equal(t, 2, strings.Count(log.String(), "is responding again"), log.String())
+	})
+}
+
+func TestSkippedPodsAreReportedWithReason(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMirror()
+		next := follow(t, &Strategy{Basename: "app", Family: FamilyIPv4}, m)
+		require.NoError(t, m.Replace([]any{slice("a", "10.0.0.1")}, ""))
+		require.Equal(t, "[app@10.0.0.1]", next())
+
+		starting := slice("b", "10.0.0.2")
+		starting.Endpoints[0].Conditions.Ready = new(false)
+		require.NoError(t, m.Add(starting))
+		require.Contains(t, next(), "[app@10.0.0.1 - 10.0.0.2: its pod is not ready")
+
+		require.NoError(t, m.Update(slice("b", "fd00::2")))
+		require.Equal(t, "[app@10.0.0.1 - fd00::2: its pod has no address in the family ipv4]", next())
 	})
 }
 

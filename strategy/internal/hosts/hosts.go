@@ -42,6 +42,7 @@ type Host struct {
 
 	cancel      context.CancelFunc
 	others      []string  // the names in the last result that don't match Basename
+	truncated   bool      // the last result had more than MaxNames nodes
 	down        bool      // the last request failed
 	restarted   time.Time // when epmd responded again after a failure
 	countBefore int       // number of nodes before that failure
@@ -163,6 +164,7 @@ func (h *Host) update(found []epmd.Node) ([]strategy.Node, error) {
 	}
 	names := make([]string, 0, len(found))
 	h.others = nil
+	h.truncated = len(found) > MaxNames
 	found = found[:min(len(found), MaxNames)]
 	for _, n := range found {
 		if isReleaseCommand(n.Name, found) {
@@ -179,6 +181,26 @@ func (h *Host) update(found []epmd.Node) ([]strategy.Node, error) {
 		return strategy.Merge(nodes, h.Nodes), restartedError{len(nodes), h.countBefore}
 	}
 	return nodes, nil
+}
+
+// Warning returns the Set.Warning for a host that has too many nodes, or "".
+func (h *Host) Warning() string {
+	if !h.truncated {
+		return ""
+	}
+	return fmt.Sprintf("epmd on %s lists more than %d nodes; the rest are ignored", h.Name, MaxNames)
+}
+
+// skipped returns the nodes on h that don't match Basename, or h itself if it has no nodes at all.
+func (h *Host) skipped() []strategy.Skipped {
+	var skipped []strategy.Skipped
+	for _, alive := range h.others {
+		skipped = append(skipped, strategy.Skipped{Name: alive + "@" + h.Name, Reason: "its name doesn't match basename " + h.Basename})
+	}
+	if h.Err == nil && len(h.Nodes)+len(h.others) == 0 {
+		skipped = append(skipped, strategy.Skipped{Name: h.Name, Reason: "no node is registered with epmd on that host"})
+	}
+	return skipped
 }
 
 type restartedError struct{ now, before int }

@@ -16,6 +16,8 @@ import (
 // maxHosts is the maximum number of hosts that are polled.
 const maxHosts = 1000
 
+var tooManyHosts = fmt.Sprintf("the node names on more than %d hosts are only guessed: set basename to the exact name", maxHosts)
+
 // Named wraps a strategy that discovers hosts but can only guess the names of their nodes. It replaces the guesses with
 // the names registered in each host's epmd.
 type Named struct {
@@ -94,14 +96,21 @@ func (g *Group) hostOf(n strategy.Node) *Host {
 func (g *Group) name(found strategy.Set) strategy.Set {
 	var unreachable error
 	var unmatched []string
-	named := strategy.Set{Partial: found.Partial, Warning: found.Warning}
+	named := strategy.Set{Partial: found.Partial, Warning: found.Warning, Skipped: slices.Clone(found.Skipped)}
 	for _, n := range found.Nodes {
 		alive, host, _ := strings.Cut(n.Name, "@")
 		h := g.hostOf(n)
-		if !isUnnamed(n) || h == nil {
+		if !isUnnamed(n) {
 			named.Nodes = append(named.Nodes, n)
 			continue
 		}
+		if h == nil {
+			named.Nodes = append(named.Nodes, n)
+			named.Warning = cmp.Or(named.Warning, tooManyHosts)
+			continue
+		}
+		named.Warning = cmp.Or(named.Warning, h.Warning())
+		named.Skipped = append(named.Skipped, h.skipped()...)
 		isLikely, _ := path.Match(n.Basename, alive)
 		named.Nodes = append(named.Nodes, h.Nodes...)
 		unmatched = append(unmatched, h.others...)
@@ -113,6 +122,7 @@ func (g *Group) name(found strategy.Set) strategy.Set {
 			named.Nodes = append(named.Nodes, n)
 		default:
 			unreachable = cmp.Or(unreachable, fmt.Errorf("the names of the nodes on %s are unknown: %w", host, h.Err))
+			named.Skipped = append(named.Skipped, strategy.Skipped{Name: host, Reason: "epmd on that host is unreachable, so the names of its nodes are unknown"})
 		}
 	}
 	named.Nodes = strategy.Merge(named.Nodes)

@@ -3,6 +3,9 @@ package hosts
 import (
 	"context"
 	"errors"
+	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -21,11 +24,16 @@ import (
 type network struct {
 	mu    sync.Mutex
 	names map[string]string
+	asked map[string]int // the number of queries to each host
 }
 
 func (n *network) Names(_ context.Context, host string) (nodes []epmd.Node, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if n.asked == nil {
+		n.asked = make(map[string]int)
+	}
+	n.asked[host]++
 	names, ok := n.names[host]
 	if !ok {
 		return nil, errors.New("no epmd there")
@@ -34,6 +42,18 @@ func (n *network) Names(_ context.Context, host string) (nodes []epmd.Node, err 
 		nodes = append(nodes, epmd.Node{Name: name})
 	}
 	return nodes, nil
+}
+
+// polled waits for a minute, and returns the hosts that were queried in that time.
+func (n *network) polled() []string {
+	synctest.Wait()
+	n.mu.Lock()
+	clear(n.asked)
+	n.mu.Unlock()
+	time.Sleep(time.Minute)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.Sorted(maps.Keys(n.asked))
 }
 
 func (n *network) set(host, names string) {
@@ -121,5 +141,64 @@ func TestNamedTracksChangesToHostsAndNodes(t *testing.T) {
 
 		found <- strategy.Set{Nodes: []strategy.Node{one}}
 		r.Until("a@one c@one")
+		require.Equal(t, []string{"one"}, epmds.polled(), "a host that is gone is no longer polled")
+
+		found <- strategy.Set{}
+		r.Until("")
+		require.Empty(t, epmds.polled())
+	})
+}
+
+// findOnce returns a Find function that sends the nodes, and then waits.
+func findOnce(nodes ...strategy.Node) strategy.Func {
+	loop := strategy.Poll{Interval: time.Hour, Ask: func(context.Context) (strategy.Set, error) {
+		return strategy.Set{Nodes: nodes}, nil
+	}}
+	return loop.Run
+}
+
+func TestNamedReportsWhatItSkips(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var guesses []strategy.Node
+		for _, host := range []string{"empty", "far", "one"} {
+			guesses = append(guesses, strategy.Node{Name: "go@" + host, Basename: "s*"})
+		}
+		epmds := &network{names: map[string]string{"one": "shop web", "empty": ""}}
+		r := strategytest.Run(t, &Named{Find: findOnce(guesses...), Interval: time.Second, Client: epmds})
+		set := r.Next()
+		for set.Partial != nil {
+			set = r.Next()
+		}
+		require.Equal(t, []strategy.Skipped{
+			{Name: "empty", Reason: "no node is registered with epmd on that host"},
+			{Name: "far", Reason: "epmd on that host is unreachable, so the names of its nodes are unknown"},
+			{Name: "web@one", Reason: "its name doesn't match basename s*"},
+		}, set.Skipped)
+	})
+}
+
+func TestNamedWarnsAboutHostsBeyondLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var guesses []strategy.Node
+		for i := range maxHosts + 1 {
+			guesses = append(guesses, strategy.Node{Name: fmt.Sprintf("go@h%d", i), Basename: "*"})
+		}
+		r := strategytest.Run(t, &Named{Find: findOnce(guesses...), Interval: time.Second, Client: &network{}})
+		require.Equal(t, tooManyHosts, r.Next().Warning)
+	})
+}
+
+// If the wrapped strategy fails, Run returns its error and stops polling.
+func TestNamedStopsPollingWhenFindEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		failed := errors.New("no API server")
+		find := func(ctx context.Context, out chan<- strategy.Set) error {
+			out <- strategy.Set{Nodes: []strategy.Node{{Name: "go@one", Basename: "*"}}}
+			return failed
+		}
+		epmds := &network{names: map[string]string{"one": "a"}}
+		named := &Named{Find: find, Interval: time.Second, Client: epmds}
+		require.Equal(t, failed, named.Run(t.Context(), make(chan strategy.Set, 10)))
+		require.Empty(t, epmds.polled())
 	})
 }

@@ -182,6 +182,9 @@ func (f *discoverFlags) find(ctx context.Context, a *cli.App, fs *pflag.FlagSet)
 	}
 	var first error
 	for i, err := range failures {
+		for _, s := range sets[i].Skipped {
+			a.Notef("topology %s skips %s: %s", topologies[i].Name, s.Name, s.Reason)
+		}
 		if set := sets[i]; err == nil && (set.Warning != "" || len(set.Nodes) == 0) {
 			a.Notef("warning: topology %s: %s", topologies[i].Name, cmp.Or(set.Warning, "no nodes found"))
 		}
