@@ -62,7 +62,8 @@ func Merge(more []strategy.Kind, layers ...*Layer) (*Config, error) {
 	r.mapping(option{parts: c.options(), unused: []string{ownSection}}, "", "", values)
 	r.check(c.own, Error{Key: ownSection})
 	c.readTopologies(r, more, r.topologies)
-	c.settings, c.Warnings = r.settings, r.warnings
+	c.settings = r.settings
+	c.Warnings = r.warnings
 	c.derive()
 	return c, r.errs.err()
 }
@@ -72,8 +73,10 @@ func Merge(more []strategy.Kind, layers ...*Layer) (*Config, error) {
 func (c *Config) derive() {
 	forms := slices.ContainsFunc(c.Topologies, func(t *Topology) bool { return t.form })
 	for i, s := range c.settings {
+		if s.Origin != (Origin{}) {
+			continue // the user has set it
+		}
 		switch {
-		case s.Origin != Origin{}:
 		case s.Key == "hidden" && forms:
 			c.Node.Hidden = true
 			c.settings[i] = option{}.setting(s.Key, value{text: "true"})
@@ -119,15 +122,19 @@ type Changes struct {
 // Changes compares c, the configuration of a running node, with next.
 func (c *Config) Changes(next *Config) Changes {
 	var ch Changes
-	before, after := sums(c.settings), sums(next.settings)
+	before := sums(c.settings)
+	after := sums(next.settings)
+	listed := make(map[string]bool)
 	for _, s := range slices.Concat(c.settings, next.settings) {
-		switch changed := before[s.Key] != after[s.Key]; {
-		case changed && isReloadable(s.Key):
+		if listed[s.Key] || before[s.Key] == after[s.Key] {
+			continue
+		}
+		listed[s.Key] = true
+		if isReloadable(s.Key) {
 			ch.Live = append(ch.Live, s.Key)
-		case changed:
+		} else {
 			ch.Restart = append(ch.Restart, s.Key)
 		}
-		before[s.Key] = after[s.Key] // mark the key as unchanged, so that it isn't listed again if the loop revisits it
 	}
 	return ch
 }

@@ -29,6 +29,9 @@ func (o Origin) String() string {
 	return fmt.Sprintf("%s:%d:%d", o.File, o.Line, o.Column)
 }
 
+// precedes reports whether o is on an earlier line of the same file as other.
+func (o Origin) precedes(other Origin) bool { return o.File == other.File && o.Line < other.Line }
+
 // Error describes one problem in a configuration.
 type Error struct {
 	Origin  Origin

@@ -19,8 +19,10 @@ func fields(s any, kind string) []option {
 	v := reflect.ValueOf(s).Elem()
 	var all []option
 	for _, f := range reflect.VisibleFields(v.Type()) {
-		only := f.Tag.Get("only")
-		if f.Tag.Get("config") == "" || only != "" && only != kind {
+		if f.Tag.Get("config") == "" {
+			continue
+		}
+		if only := f.Tag.Get("only"); only != "" && only != kind {
 			continue
 		}
 		if !f.IsExported() {
@@ -79,13 +81,27 @@ func describe(f reflect.StructField, to reflect.Value, parse func(reflect.Value,
 		o.Type += ",..."
 	}
 	if kind == ownSection {
-		o.preset = o.Default != "" && !strings.HasPrefix(o.Default, "(")
+		o.preset = o.Default != "" && !isDescription(o.Default)
 		if o.Default == "" && !o.secret {
-			o.Default = cmp.Or(map[string]string{"bool": "false", "number": "0"}[o.Type], "(none)")
+			o.Default = zeroValue(o.Type)
 		}
 	}
 	o.Type = cmp.Or(tag.Get("type"), o.Type)
 	return o
+}
+
+// isDescription reports whether a default is a description in parentheses instead of a value.
+func isDescription(text string) bool { return strings.HasPrefix(text, "(") }
+
+// zeroValue returns how the zero value of the named type is shown as a default.
+func zeroValue(typeName string) string {
+	switch typeName {
+	case "bool":
+		return "false"
+	case "number":
+		return "0"
+	}
+	return "(none)"
 }
 
 // into returns a function that calls parse and stores the result in a field.
@@ -104,9 +120,8 @@ func into[T any](parse func(string) (T, error)) func(reflect.Value, string) erro
 // default.
 func parser(t reflect.Type, tag reflect.StructTag, isOwn bool) (name string, parse func(reflect.Value, string) error) {
 	least, most := 1, maxCount
-	_, _ = fmt.Sscan(tag.Get("min"), &least)
+	_, _ = fmt.Sscan(tag.Get("min"), &least) // without a tag, the bound keeps its value
 	_, _ = fmt.Sscan(tag.Get("max"), &most)
-	words := strings.Fields(tag.Get("oneof"))
 	switch reflect.New(t).Interface().(type) {
 	case *bool:
 		return "bool", into(input.Bool)
@@ -115,7 +130,10 @@ func parser(t reflect.Type, tag reflect.StructTag, isOwn bool) (name string, par
 	case *float64:
 		return "number", into(input.Float)
 	case *time.Duration:
-		if least == 0 || isOwn && tag.Get("min") == "" {
+		if isOwn && tag.Get("min") == "" {
+			least = 0
+		}
+		if least == 0 {
 			return "duration", into(waitTime)
 		}
 		return "duration", into(input.Duration)
@@ -127,9 +145,16 @@ func parser(t reflect.Type, tag reflect.StructTag, isOwn bool) (name string, par
 			return runCallback(func() error { return read([]byte(input.Clean(text))) })
 		}
 	}
-	switch {
-	case t.Kind() != reflect.String:
+	if t.Kind() != reflect.String {
 		return "text", nil
+	}
+	return stringParser(tag)
+}
+
+// stringParser is like parser for a field of a string type.
+func stringParser(tag reflect.StructTag) (name string, parse func(reflect.Value, string) error) {
+	words := strings.Fields(tag.Get("oneof"))
+	switch {
 	case len(words) > 0:
 		return strings.Join(words, "|"), into(input.OneOf(words...))
 	case tag.Get("path") == "true":

@@ -114,7 +114,7 @@ func FromEnv(more []strategy.Kind, lookup func(string) (string, bool)) (*Layer, 
 			switch {
 			case text == "":
 				warnings = append(warnings, fmt.Sprintf("%s has no effect without %s", o.env, selector))
-			case k.Name != chosen.Name:
+			case k.Name != chosen.Name: // the variable is for another strategy
 			case len(r.errs) > 0:
 				warnings = append(warnings, "ignored: "+r.errs[0].Error())
 			default:

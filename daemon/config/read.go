@@ -81,7 +81,7 @@ func (r *reader) mapping(o option, key, field string, layers []value) {
 			case err != nil:
 				r.errs.add(p.at, "", err.Error())
 			case i < 0:
-				r.warn(p.value.at, strings.TrimPrefix(key+"."+p.name, "."), "has no effect here: only other programs use it")
+				r.warn(p.value.at, dotted(key, p.name), "has no effect here: only other programs use it")
 			case isSet:
 				r.errs.add(p.at, "", fmt.Sprintf("%s is already set as %s in line %d", p.name, other.name, other.at.Line))
 			default:
@@ -91,9 +91,12 @@ func (r *reader) mapping(o option, key, field string, layers []value) {
 		}
 	}
 	for i, part := range o.parts {
-		r.option(part, strings.TrimPrefix(key+"."+part.Name, "."), strings.TrimPrefix(field+"."+part.field, "."), values[i])
+		r.option(part, dotted(key, part.Name), dotted(field, part.field), values[i])
 	}
 }
+
+// dotted appends a name to a dotted path, which may be empty.
+func dotted(path, name string) string { return strings.TrimPrefix(path+"."+name, ".") }
 
 // pairs returns the entries of the mapping v. example is a sample entry for the error message.
 func (r *reader) pairs(v value, key, example string) []pair {
@@ -114,25 +117,35 @@ func (r *reader) option(o option, key, field string, given []value) {
 		r.topologies = given
 		return
 	}
-	isSet := given != nil || o.preset
 	if given == nil {
-		given = []value{{text: o.Default}}
+		byDefault := value{text: o.Default}
+		if !o.preset {
+			r.record(o, key, field, byDefault)
+			return
+		}
+		given = []value{byDefault}
 	}
-	v := given[len(given)-1]
-	if isSet {
-		v = o.last(given)
-	}
-	r.fields[field] = &Error{Origin: v.at, Key: key}
-	r.settings = append(r.settings, o.setting(key, v))
+	v := o.last(given)
+	r.record(o, key, field, v)
 	switch {
-	case !isSet:
-	case o.command && len(v.items) == 1 && given[len(given)-1].isText() && strings.ContainsAny(v.items[0].text, " \t\n"):
+	case o.command && isShellLine(given[len(given)-1], v.items):
 		r.errs.add(v.at, key, "is a single string: want a list such as [consul-nodes, -tag, erlang], because no shell runs it")
 	case o.split == nil:
 		r.text(o, o.to, key, v)
 	default:
 		r.list(o, key, field, v.items)
 	}
+}
+
+// record notes the effective value of an option, and where it was set.
+func (r *reader) record(o option, key, field string, v value) {
+	r.fields[field] = &Error{Origin: v.at, Key: key}
+	r.settings = append(r.settings, o.setting(key, v))
+}
+
+// isShellLine reports whether a command was written as one string with spaces. items is the result of splitting it.
+func isShellLine(written value, items []value) bool {
+	return written.isText() && len(items) == 1 && strings.ContainsAny(items[0].text, " \t\n")
 }
 
 // last returns the effective value, which is the last one. For a list option, it splits strings into items, and
@@ -143,33 +156,56 @@ func (o option) last(given []value) value {
 		return last
 	}
 	all := value{at: last.at, items: []value{}}
-	for i, v := range given {
-		if o.items != nil || o.private && v.structured().items != nil || o.pairs && strings.HasPrefix(v.text, "{") {
-			v = v.structured()
-		}
-		switch {
-		case i < len(given)-1 && !repeats(v.at.Name, last.at.Name):
-		case v.items != nil:
-			all.items = append(all.items, v.items...)
-		case v.keys != nil && o.pairs:
-			for _, p := range v.keys {
-				p.text = p.name + "=" + p.text
-				all.items = append(all.items, p.value)
-			}
-		case v.isText() && o.items == nil:
-			for _, text := range o.split(v.text) {
-				all.items = append(all.items, value{at: v.at, text: text})
-			}
-		default:
-			all.items = append(all.items, v)
+	for _, v := range given[:len(given)-1] {
+		if repeats(v.at.Name, last.at.Name) {
+			all.items = append(all.items, o.itemsOf(v)...)
 		}
 	}
+	all.items = append(all.items, o.itemsOf(last)...)
 	return all
+}
+
+// itemsOf returns the items in one value of a list option.
+func (o option) itemsOf(v value) []value {
+	if o.holdsYAML(v) {
+		v = v.structured()
+	}
+	var items []value
+	switch {
+	case v.items != nil:
+		items = v.items
+	case v.keys != nil && o.pairs:
+		for _, p := range v.keys {
+			p.text = p.name + "=" + p.text
+			items = append(items, p.value)
+		}
+	case v.isText() && o.items == nil:
+		for _, text := range o.split(v.text) {
+			items = append(items, value{at: v.at, text: text})
+		}
+	default:
+		items = []value{v}
+	}
+	return items
+}
+
+// holdsYAML reports whether a string that is given for a list option should be parsed as YAML instead of being split.
+func (o option) holdsYAML(v value) bool {
+	if o.items != nil {
+		return true
+	}
+	if o.private && v.structured().items != nil {
+		return true
+	}
+	return o.pairs && strings.HasPrefix(v.text, "{")
 }
 
 // repeats reports whether two origin names, a and b, refer to the same environment variable or are both flags.
 func repeats(a, b string) bool {
-	return a != "" && a == b || strings.HasPrefix(a, "--") && strings.HasPrefix(b, "--")
+	if strings.HasPrefix(a, "--") {
+		return strings.HasPrefix(b, "--")
+	}
+	return a != "" && a == b
 }
 
 func (r *reader) list(o option, key, field string, items []value) {
@@ -195,47 +231,62 @@ func (r *reader) text(o option, to reflect.Value, key string, v value) {
 	switch {
 	case len(r.errs) >= maxErrors:
 		return
-	case v.items != nil || v.keys != nil:
+	case v.isCollection():
 		r.errs.add(v.at, key, "has several values: want one")
 		return
 	case v.null:
 		r.errs.add(v.at, key, "has no value: give one, or remove the key")
 		return
 	}
-	text := v.text
-	var err error
-	if o.path {
-		text, err = input.Path(text)
-		if text != "" && v.at.File != "" && !filepath.IsAbs(text) {
-			text = filepath.Join(filepath.Dir(v.at.File), text)
-		}
-	}
-	if o.path && o.command { // make the program's path absolute, because it may run in another directory
-		text, err = filepath.Abs(text)
-	}
+	text, err := o.resolve(v)
 	if err == nil {
 		err = o.parse(to, text)
 	}
-	if o.content {
+	if o.content { // a reload must notice when the secret in the file changes
 		r.settings[len(r.settings)-1].sum = sha256.Sum256([]byte(to.String()))
 	}
-	leftover := input.Leftover(input.Clean(v.text))
-	if o.secret {
-		leftover = input.Leftover(v.text)
+	if err != nil {
+		r.errs = append(r.errs, &Error{Origin: v.at, Key: key, Problem: o.problem(v, err), Err: err})
+		return
 	}
-	switch {
-	case err == nil && leftover != "":
+	if leftover := o.leftover(v); leftover != "" {
 		r.warn(v.at, key, "has "+leftover)
-	case err != nil:
-		problem := fmt.Sprintf("is %s: %v", input.Quote(web.RedactURLs(v.text)), err)
-		if o.secret || o.private {
-			problem = err.Error()
-		}
-		if leftover != "" && !strings.Contains(problem, "was not replaced with its value") {
-			problem += "; it has " + leftover
-		}
-		r.errs = append(r.errs, &Error{Origin: v.at, Key: key, Problem: problem, Err: err})
 	}
+}
+
+// resolve returns the text of a scalar. A relative path in a file is resolved against that file's directory.
+func (o option) resolve(v value) (string, error) {
+	if !o.path {
+		return v.text, nil
+	}
+	path, err := input.Path(v.text)
+	if path != "" && v.at.File != "" && !filepath.IsAbs(path) {
+		path = filepath.Join(filepath.Dir(v.at.File), path)
+	}
+	if o.command { // make the program's path absolute, because it may run in another directory
+		return filepath.Abs(path)
+	}
+	return path, err
+}
+
+// problem describes why a scalar is invalid. It doesn't quote secrets or shell commands.
+func (o option) problem(v value, err error) string {
+	problem := err.Error()
+	if !o.secret && !o.private {
+		problem = fmt.Sprintf("is %s: %v", input.Quote(web.RedactURLs(v.text)), err)
+	}
+	if leftover := o.leftover(v); leftover != "" && !strings.Contains(problem, "was not replaced with its value") {
+		problem += "; it has " + leftover
+	}
+	return problem
+}
+
+// leftover calls input.Leftover for the text that the option uses: a secret is taken as it is, and other values are cleaned.
+func (o option) leftover(v value) string {
+	if o.secret {
+		return input.Leftover(v.text)
+	}
+	return input.Leftover(input.Clean(v.text))
 }
 
 // setting returns the Setting for an option's value, with secrets redacted.
@@ -243,7 +294,7 @@ func (o option) setting(key string, v value) Setting {
 	text := v.String()
 	s := Setting{Key: key, Value: web.RedactURLs(text), Origin: v.at, Secret: o.secret, sum: sha256.Sum256([]byte(text))}
 	switch {
-	case v.at == Origin{} && strings.HasPrefix(text, "("):
+	case v.at == Origin{} && isDescription(text):
 		s.Value, s.Note = "", text
 	case o.secret && text == "":
 		s.Value = "unset"
@@ -266,7 +317,9 @@ func (o option) find(name, where string) (int, error) {
 	if slices.Contains(o.unused, name) {
 		return -1, nil
 	}
-	where = strings.TrimSuffix(" in "+where, " in ")
+	if where != "" {
+		where = " in " + where
+	}
 	return -1, fmt.Errorf("unknown key %s%s: %s", input.Quote(name), where, input.Hint(name, known))
 }
 
@@ -302,8 +355,10 @@ func (r *reader) addWarnings(s strategy.Strategy, whole Error) {
 func (r *reader) sectionStart(section string) (first Origin) {
 	for _, field := range r.fields {
 		at := field.Origin
-		isEarlier := first.File == "" || at.File == first.File && at.Line < first.Line
-		if at.File != "" && strings.HasPrefix(field.Key, section+".") && isEarlier {
+		if at.File == "" || !strings.HasPrefix(field.Key, section+".") {
+			continue
+		}
+		if first.File == "" || at.precedes(first) {
 			first = at
 		}
 	}
@@ -332,19 +387,35 @@ func (r *reader) addError(err error, whole Error) {
 	if err == nil {
 		return
 	}
-	found := Error{whole.Origin, whole.Key, err.Error(), err}
-	if e, ok := errors.AsType[*strategy.FieldError](err); ok {
-		field := e.Field
-		for field != "" && r.fields[field] == nil { // try Queries[0].Name, then Queries[0], then Queries
-			field = field[:max(strings.LastIndexAny(field, ".["), 0)]
-		}
-		if place := r.fields[field]; field != "" {
-			found = Error{cmp.Or(place.Origin, whole.Origin), place.Key, e.Problem, err}
-			// The message will start with the flag or variable that defined the section, so add the key to the problem text.
-			if place.Origin == (Origin{}) && whole.Origin.Name != "" {
-				found.Problem = strings.TrimPrefix(place.Key, whole.Key+".") + separator(e.Problem) + e.Problem
-			}
-		}
+	r.errs = append(r.errs, r.placeError(err, whole))
+}
+
+// placeError returns err with the key and the position at which addError reports it.
+func (r *reader) placeError(err error, whole Error) *Error {
+	general := &Error{Origin: whole.Origin, Key: whole.Key, Problem: err.Error(), Err: err}
+	e, ok := errors.AsType[*strategy.FieldError](err)
+	if !ok {
+		return general
 	}
-	r.errs = append(r.errs, &found)
+	place := r.placeOf(e.Field)
+	if place == nil {
+		return general
+	}
+	problem := e.Problem
+	// The message will start with the flag or variable that defined the section, so add the key to the problem text.
+	if place.Origin == (Origin{}) && whole.Origin.Name != "" {
+		problem = strings.TrimPrefix(place.Key, whole.Key+".") + separator(problem) + problem
+	}
+	return &Error{Origin: cmp.Or(place.Origin, whole.Origin), Key: place.Key, Problem: problem, Err: err}
+}
+
+// placeOf returns where a Go field was set, or nil. For Queries[0].Name, it falls back to Queries[0] and then to Queries.
+func (r *reader) placeOf(field string) *Error {
+	for field != "" {
+		if place := r.fields[field]; place != nil {
+			return place
+		}
+		field = field[:max(strings.LastIndexAny(field, ".["), 0)]
+	}
+	return nil
 }

@@ -68,14 +68,22 @@ func findKind(more []strategy.Kind, text string) (strategy.Kind, error) {
 	text = input.Clean(text)
 	module, isModule := strings.CutPrefix(strings.TrimPrefix(text, "Elixir."), "Cluster.Strategy.")
 	isModule = isModule || strings.Contains(module, ".") // modules from other libraries lack the Cluster.Strategy prefix
-	matches := func(k strategy.Kind) bool { return k.Name == text || isModule && slices.Contains(k.Modules, module) }
+	matches := func(k strategy.Kind) bool {
+		if isModule && slices.Contains(k.Modules, module) {
+			return true
+		}
+		return k.Name == text
+	}
 	for _, k := range kinds(more) {
 		if matches(k) {
 			return k, nil
 		}
 	}
 	for _, k := range optional {
-		if (matches(k) || strings.EqualFold(module, k.Name)) && !slices.Contains(Strategies(more), k.Name) {
+		if slices.Contains(Strategies(more), k.Name) {
+			continue
+		}
+		if matches(k) || strings.EqualFold(module, k.Name) {
 			return strategy.Kind{}, notIncluded(k.Name)
 		}
 	}
@@ -101,37 +109,53 @@ var topologyName = lazy.Regexp(`^[-_0-9A-Za-z]{1,64}$`)
 func (c *Config) readTopologies(r *reader, more []strategy.Kind, layers []value) {
 	for _, layer := range layers {
 		for _, p := range r.pairs(layer, "topologies", "main: {strategy: gossip}") {
-			if !topologyName().MatchString(p.name) || p.name == "mesh" {
-				r.errs.add(p.at, "", fmt.Sprintf("invalid topology name %s: want up to 64 letters, digits, - and _ "+
-					"(mesh is reserved)", input.Quote(p.name)))
-				continue
-			}
-			i := slices.IndexFunc(c.Topologies, func(t *Topology) bool { return t.Name == p.name })
-			if i < 0 {
-				i = len(c.Topologies)
-				c.Topologies = append(c.Topologies, &Topology{Name: p.name, Origin: p.at, more: more})
-			}
-			v := p.value.structured()
-			if v.isText() { // "main: gossip" is short for "main: {strategy: gossip}"
-				v = value{at: v.at, keys: []pair{{"strategy", v.at, v}}}
-			}
-			t := c.Topologies[i]
-			t.values = append(t.values, value{at: v.at, keys: t.options(r, v)})
+			c.addTopology(r, more, p)
 		}
 	}
-	c.Topologies = slices.DeleteFunc(c.Topologies, func(t *Topology) bool {
+	var ignored []*Topology
+	for _, t := range c.Topologies {
 		_, read := t.build(strategy.Env{Self: c.Node.Name, EPMDPort: c.Node.EPMDPort})
-		isGonodeSetting := func(e *Error) bool { return !strings.HasPrefix(e.Origin.Name, "LIBCLUSTER_") }
-		if t.Origin.Name == selector && len(read.errs) > 0 && !slices.ContainsFunc(read.errs, isGonodeSetting) {
-			// Only warn, because all the errors are in LIBCLUSTER_* variables, which may be meant for other programs.
+		if t.Origin.Name == selector && onlyInLibclusterVariables(read.errs) {
+			// Only warn, because those variables may be meant for other programs.
 			r.warnings = append(r.warnings, "ignored: "+read.errs[0].Error())
-			return true
+			ignored = append(ignored, t)
+			continue
 		}
 		r.settings = append(r.settings, read.settings...)
 		r.warnings = append(r.warnings, read.warnings...)
 		r.errs = append(r.errs, read.errs...)
-		return false
-	})
+	}
+	c.Topologies = slices.DeleteFunc(c.Topologies, func(t *Topology) bool { return slices.Contains(ignored, t) })
+}
+
+// addTopology adds an entry of a topologies section to c, or to the topology of that name from an earlier layer.
+func (c *Config) addTopology(r *reader, more []strategy.Kind, p pair) {
+	if !topologyName().MatchString(p.name) || p.name == "mesh" {
+		r.errs.add(p.at, "", fmt.Sprintf("invalid topology name %s: want up to 64 letters, digits, - and _ "+
+			"(mesh is reserved)", input.Quote(p.name)))
+		return
+	}
+	i := slices.IndexFunc(c.Topologies, func(t *Topology) bool { return t.Name == p.name })
+	if i < 0 {
+		i = len(c.Topologies)
+		c.Topologies = append(c.Topologies, &Topology{Name: p.name, Origin: p.at, more: more})
+	}
+	v := p.value.structured()
+	if v.isText() { // "main: gossip" is short for "main: {strategy: gossip}"
+		v = value{at: v.at, keys: []pair{{"strategy", v.at, v}}}
+	}
+	t := c.Topologies[i]
+	t.values = append(t.values, value{at: v.at, keys: t.options(r, v)})
+}
+
+// onlyInLibclusterVariables reports whether there are errors, and all of them are in LIBCLUSTER_* variables.
+func onlyInLibclusterVariables(errs Errors) bool {
+	for _, e := range errs {
+		if !strings.HasPrefix(e.Origin.Name, "LIBCLUSTER_") {
+			return false
+		}
+	}
+	return len(errs) > 0
 }
 
 // options returns the options in the mapping v, except for the strategy name. As in libcluster, the options may be nested
@@ -169,9 +193,9 @@ func (t *Topology) build(env strategy.Env) (cachedSource, *reader) {
 	t.Strategy = kind.Name
 	env.Self = cmp.Or(env.Self, node.DefaultName)
 	var options []option
-	var make func() (strategy.Strategy, error)
+	var create func() (strategy.Strategy, error)
 	err := runCallback(func() error {
-		options, make = optionsOf(kind, env)
+		options, create = optionsOf(kind, env)
 		return nil
 	})
 	if err != nil {
@@ -179,29 +203,44 @@ func (t *Topology) build(env strategy.Env) (cachedSource, *reader) {
 		return cachedSource{}, r
 	}
 	var exclude []string
-	all := option{parts: slices.Insert(options, 0, key(&t.form, nil, `config:"form" default:"false"`),
-		key(&exclude, into(input.NodePattern), `config:"form_exclude" words:"true" default:"(none)"`))}
+	common := []option{
+		key(&t.form, nil, `config:"form" default:"false"`),
+		key(&exclude, into(input.NodePattern), `config:"form_exclude" words:"true" default:"(none)"`),
+	}
+	all := option{parts: append(common, options...)}
 	if len(kind.Modules) > 0 {
 		all.unused = unused
 	}
 	r.option(all, whole.Key, "", t.values)
 	m := cachedSource{sums: sums(r.settings)}
-	if len(r.errs) == 0 {
-		m.Source = strategy.Source{Name: t.Name, Form: t.form, Exclude: strings.Join(exclude, ",")}
-		err := runCallback(func() (err error) {
-			m.Strategy, err = make()
-			return err
-		})
-		r.addError(err, whole)
-		r.check(m.Strategy, whole)
-		r.addWarnings(m.Strategy, whole)
-		m.settles, _ = m.Strategy.(settler)
-		if m.Strategy != nil && !reflect.ValueOf(m.Strategy).Comparable() {
-			// Wrap the strategy in a pointer, because a reload compares strategies with ==.
-			m.Strategy = &struct{ strategy.Strategy }{m.Strategy}
-		}
+	if len(r.errs) > 0 {
+		return m, r
 	}
+	s := r.createStrategy(create, whole)
+	m.Source = strategy.Source{Name: t.Name, Strategy: asComparable(s), Form: t.form, Exclude: strings.Join(exclude, ",")}
+	m.settles, _ = s.(settler)
 	return m, r
+}
+
+// createStrategy calls create, and records the strategy's errors and warnings.
+func (r *reader) createStrategy(create func() (strategy.Strategy, error), whole Error) strategy.Strategy {
+	var s strategy.Strategy
+	err := runCallback(func() (err error) {
+		s, err = create()
+		return err
+	})
+	r.addError(err, whole)
+	r.check(s, whole)
+	r.addWarnings(s, whole)
+	return s
+}
+
+// asComparable wraps a strategy in a pointer if necessary, because a reload compares strategies with ==.
+func asComparable(s strategy.Strategy) strategy.Strategy {
+	if s == nil || reflect.ValueOf(s).Comparable() {
+		return s
+	}
+	return &struct{ strategy.Strategy }{s}
 }
 
 // optionsOf returns the options of a strategy, and a function that creates the strategy once they are set.

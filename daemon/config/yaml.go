@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -39,7 +38,9 @@ type pair struct {
 	value
 }
 
-func (v value) isText() bool { return v.items == nil && v.keys == nil && !v.null }
+func (v value) isCollection() bool { return v.items != nil || v.keys != nil }
+
+func (v value) isText() bool { return !v.isCollection() && !v.null }
 
 // String returns the value on one line.
 func (v value) String() string {
@@ -61,12 +62,14 @@ func (v value) String() string {
 
 // structured parses a string that contains a YAML list or mapping. It returns other values unchanged.
 func (v value) structured() value {
-	if v.isText() {
-		if typed, err := parseYAML(v.text, v.at); err == nil && !typed.isText() && !typed.null {
-			return typed
-		}
+	if !v.isText() {
+		return v
 	}
-	return v
+	parsed, err := parseYAML(v.text, v.at)
+	if err != nil || !parsed.isCollection() {
+		return v
+	}
+	return parsed
 }
 
 // document converts YAML nodes to values.
@@ -110,7 +113,8 @@ func (d *document) place(line, column int) Origin {
 
 func (d *document) value(n *yaml.Node, depth int) value {
 	v := value{at: d.place(n.Line, n.Column)}
-	if d.count++; d.count > maxValues || depth > maxDepth {
+	d.count++
+	if d.count > maxValues || depth > maxDepth {
 		if d.count <= maxValues+1 {
 			d.errs.add(v.at, "", fmt.Sprintf("the configuration is too large: want at most %d values, counting each use of "+
 				"an alias, and %d levels", maxValues, maxDepth))
@@ -124,31 +128,44 @@ func (d *document) value(n *yaml.Node, depth int) value {
 		alias.at = v.at
 		return alias
 	case yaml.SequenceNode:
-		var keys []pair
-		v.items = []value{}
-		for _, c := range n.Content {
-			item := d.value(c, depth+1)
-			v.items = append(v.items, item)
-			if isKeyword(c) {
-				keys = append(keys, item.keys...)
-			}
-		}
-		if keys != nil && len(keys) == len(v.items) {
-			return value{at: v.at, keys: keys}
-		}
+		d.sequence(&v, n, depth+1)
 	case yaml.MappingNode:
 		d.mapping(&v, n, depth+1)
 	default:
-		v.text, v.null = n.Value, n.Tag == "!!null"
+		v.text = n.Value
+		v.null = n.Tag == "!!null"
 	}
 	return v
+}
+
+// sequence reads the items of a list into v. An Elixir keyword list becomes a mapping.
+func (d *document) sequence(v *value, n *yaml.Node, depth int) {
+	v.items = []value{}
+	var keys []pair
+	for _, c := range n.Content {
+		item := d.value(c, depth)
+		v.items = append(v.items, item)
+		if isKeyword(c) {
+			keys = append(keys, item.keys...)
+		}
+	}
+	if keys != nil && len(keys) == len(v.items) {
+		*v = value{at: v.at, keys: keys}
+	}
 }
 
 // isKeyword reports whether n is an entry in an Elixir keyword list such as [port: 45892, secret: "x"]. YAML parses
 // each entry as a separate mapping.
 func isKeyword(n *yaml.Node) bool {
-	return n.Kind == yaml.MappingNode && n.Style&yaml.FlowStyle != 0 && len(n.Content) == 2 &&
-		n.Column == n.Content[0].Column && n.Line == n.Content[0].Line
+	if !isFlowMapping(n) || len(n.Content) != 2 {
+		return false
+	}
+	key := n.Content[0]
+	return n.Line == key.Line && n.Column == key.Column // no brace precedes the key
+}
+
+func isFlowMapping(n *yaml.Node) bool {
+	return n.Kind == yaml.MappingNode && n.Style&yaml.FlowStyle != 0
 }
 
 // mapping reads the entries of a mapping into v. YAML parses an Elixir tuple such as {230, 1, 1, 251} as a mapping whose keys
@@ -173,7 +190,7 @@ func (d *document) mapping(v *value, n *yaml.Node, depth int) {
 		lines[p.name] = key.Line
 		v.keys = append(v.keys, p)
 	}
-	if n.Style&yaml.FlowStyle != 0 && words != nil && len(words) == len(v.keys) {
+	if isFlowMapping(n) && words != nil && len(words) == len(v.keys) {
 		*v = value{at: v.at, text: "{" + strings.Join(words, ",") + "}"}
 	}
 }
@@ -243,15 +260,23 @@ func explain(text string, err error) (line int, problem string) {
 func locate(text string, start int, problem string) int {
 	lines := strings.SplitAfter(text, "\n")
 	at := sort.Search(len(lines)-1, func(i int) bool {
-		before := strings.TrimRight(strings.Join(lines[:i+1], ""), "\n")
-		return !slices.ContainsFunc([]string{"", "\n,", "\n x"}, func(next string) bool {
-			err := yaml.Unmarshal([]byte(before+next), new(yaml.Node))
-			return err == nil || !strings.Contains(err.Error(), problem)
-		})
+		return alwaysFails(strings.TrimRight(strings.Join(lines[:i+1], ""), "\n"), problem)
 	})
 	indent := func(i int) int { return len(lines[i]) - len(strings.TrimLeft(lines[i], " ")) }
-	if start < at && strings.Contains(problem, "',' or") && indent(at) <= indent(start) {
+	expectsBracket := strings.Contains(problem, "',' or")
+	if expectsBracket && start < at && indent(at) <= indent(start) {
 		at = start // the indentation shows that a bracket was never closed, so report the line that opens it
 	}
 	return at + 1
+}
+
+// alwaysFails reports whether the parser finds problem in prefix, however the document continues.
+func alwaysFails(prefix, problem string) bool {
+	for _, next := range []string{"", "\n,", "\n x"} {
+		err := yaml.Unmarshal([]byte(prefix+next), new(yaml.Node))
+		if err == nil || !strings.Contains(err.Error(), problem) {
+			return false
+		}
+	}
+	return true
 }
