@@ -89,17 +89,18 @@ type Options struct {
 // --log-level debug. See docs/mix.md and docs/erlang.md.
 func Main(o Options) {
 	signal.Ignore(syscall.SIGPIPE)
-	elixir := parent.Adopt()
+	supervisor := parent.Adopt()
 	a := &cli.App{
 		Name:  strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe"),
 		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, LookupEnv: os.LookupEnv, Environ: os.Environ(),
 		Strategies: o.Strategies, Self: program.Self(),
 	}
 	var ctx context.Context
-	if elixir != nil {
-		ctx = elixir.Watch(os.Stdin)
+	if supervisor != nil {
+		ctx = supervisor.Watch(os.Stdin)
+		a.IsChild = true
 		// Clearing Self keeps the program from starting a copy of itself as epmd, which would outlive the parent.
-		a.IsChild, a.Self = true, ""
+		a.Self = ""
 	} else {
 		ctx = untilSignal()
 	}
@@ -107,13 +108,14 @@ func Main(o Options) {
 		a.Settings = cli.Settings{New: o.Settings.fresh, Use: o.Settings.use}
 	}
 	root := service.Root(a, service.Program{
-		Configure: o.Configure, Start: o.Start, Stop: o.Stop, Ready: o.Ready, Metrics: o.Metrics, Parent: elixir,
+		Configure: o.Configure, Start: o.Start, Stop: o.Stop, Ready: o.Ready, Metrics: o.Metrics, Parent: supervisor,
 		Log: func(logger *slog.Logger) { useLogger(logger, a.IsChild) },
 	})
 	args := os.Args[1:]
 	switch {
 	case len(args) > 1 && args[0] == "epmd" && args[1] == "serve":
-		root, args = service.ServeEPMD(a), args[2:]
+		root = service.ServeEPMD(a)
+		args = args[2:]
 	case len(args) > 0 && args[0] == "run":
 		args = args[1:]
 	}

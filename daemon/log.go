@@ -17,7 +17,8 @@ func useLogger(logger *slog.Logger, isChild bool) {
 	if fmt.Sprintf("%T", slog.Default().Handler()) != "*slog.defaultHandler" {
 		return
 	}
-	out, flags := log.Writer(), log.Flags()
+	out := log.Writer()
+	flags := log.Flags()
 	slog.SetDefault(logger) // this also redirects package log and clears its flags
 	switch {
 	case out != os.Stderr:

@@ -48,7 +48,8 @@ func (c *safeCollector) Collect(out chan<- prometheus.Metric) {
 			return nil
 		})
 	}()
-	for metrics := found; ; {
+	metrics := found
+	for {
 		select {
 		case m, ok := <-metrics:
 			if !ok {

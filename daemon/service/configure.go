@@ -40,11 +40,7 @@ func (active *activeConfig) customize(ctx context.Context, cfg *node.Config, con
 
 // apply modifies cfg in the same way that Program.Configure modified the reloadable settings at startup.
 func (c *customization) apply(cfg *node.Config) {
-	cfg.Topologies = slices.DeleteFunc(cfg.Topologies,
-		func(s strategy.Source) bool { // drop the topologies that the program replaced or removed
-			i := slices.IndexFunc(c.before.Topologies, func(old strategy.Source) bool { return old.Name == s.Name })
-			return i >= 0 && !slices.Contains(c.after.Topologies, c.before.Topologies[i])
-		})
+	cfg.Topologies = slices.DeleteFunc(cfg.Topologies, c.hasRemoved)
 	for _, s := range c.after.Topologies {
 		if !slices.Contains(c.before.Topologies, s) {
 			cfg.Topologies = append(cfg.Topologies, s)
@@ -56,4 +52,10 @@ func (c *customization) apply(cfg *node.Config) {
 	if c.after.MinMembers != c.before.MinMembers {
 		cfg.MinMembers = c.after.MinMembers
 	}
+}
+
+// hasRemoved reports whether Program.Configure removed or replaced the topology with the name of s.
+func (c *customization) hasRemoved(s strategy.Source) bool {
+	i := slices.IndexFunc(c.before.Topologies, func(old strategy.Source) bool { return old.Name == s.Name })
+	return i >= 0 && !slices.Contains(c.after.Topologies, c.before.Topologies[i])
 }

@@ -112,15 +112,20 @@ func (f *serveFlags) serve(ctx context.Context, a *cli.App, port int) error {
 	return server.Serve(ctx, listeners...)
 }
 
+func epmdResponds(ctx context.Context, port int) bool {
+	client := epmd.Client{Port: port}
+	_, err := client.Names(ctx, "localhost")
+	return err == nil
+}
+
 // standbyPause is the interval at which takeOver polls the other epmd.
 const standbyPause = time.Second
 
 // takeOver waits for the epmd that holds the port (perhaps started by an Erlang node) to exit, and then listens in its place.
 // This lets a systemd service ensure that an epmd is always running. If the port isn't held by an epmd, takeOver returns the
 // original listen error, which is passed in the "failed" argument.
-func (f *serveFlags) takeOver(ctx context.Context, port int, systemd *sdnotify.Notifier, failed error) (listeners []net.Listener, err error) {
-	client := epmd.Client{Port: port}
-	if _, err := client.Names(ctx, "localhost"); err != nil {
+func (f *serveFlags) takeOver(ctx context.Context, port int, systemd *sdnotify.Notifier, failed error) ([]net.Listener, error) {
+	if !epmdResponds(ctx, port) {
 		return nil, failed
 	}
 	if err := systemd.Ready("another epmd is running"); err != nil {
@@ -132,10 +137,11 @@ func (f *serveFlags) takeOver(ctx context.Context, port int, systemd *sdnotify.N
 		case <-ctx.Done():
 			return nil, nil
 		}
-		if _, err := client.Names(ctx, "localhost"); err != nil {
-			if listeners, err = epmd.Listen(ctx, f.addresses, port); err == nil {
-				return listeners, nil
-			}
+		if epmdResponds(ctx, port) {
+			continue
+		}
+		if listeners, err := epmd.Listen(ctx, f.addresses, port); err == nil {
+			return listeners, nil
 		}
 	}
 }
@@ -143,12 +149,14 @@ func (f *serveFlags) takeOver(ctx context.Context, port int, systemd *sdnotify.N
 // detach starts a copy of this program as epmd in the background, unless epmd is already running. It returns once epmd
 // responds.
 func (f *serveFlags) detach(ctx context.Context, a *cli.App, port int) error {
-	client := epmd.Client{Port: port}
-	if _, err := client.Names(ctx, "localhost"); err == nil {
+	if epmdResponds(ctx, port) {
 		return nil
 	}
-	if f.erlang && (program.Program{Command: []string{"epmd", "-daemon"}}).Run(ctx) == nil {
-		return nil // no need to wait: the node that ran this command polls epmd itself
+	if f.erlang {
+		erlangEPMD := program.Program{Command: []string{"epmd", "-daemon"}}
+		if err := erlangEPMD.Run(ctx); err == nil {
+			return nil // no need to wait: the node that ran this command polls epmd itself
+		}
 	}
 	if a.Self == "" {
 		return cli.WithHint(errors.New("epmd can't run in the background, because the container stops when its process 1 exits"), "omit --daemon")
@@ -162,8 +170,9 @@ func (f *serveFlags) detach(ctx context.Context, a *cli.App, port int) error {
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }() // runs until the child or this process exits
-	for failed := error(nil); ; {
-		if _, err := client.Names(ctx, "localhost"); err == nil { // any epmd will do, even one that another process started
+	var failed error
+	for {
+		if epmdResponds(ctx, port) { // any epmd will do, even one that another process started
 			return nil
 		}
 		if failed != nil {

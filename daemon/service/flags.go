@@ -152,10 +152,20 @@ func (f *ConfigFlags) read(a *cli.App, fs *pflag.FlagSet) (*config.Config, error
 		return nil, err
 	}
 	slices.SortStableFunc(values, func(a, b config.Value) int { return rankOf(a) - rankOf(b) })
-	own, _ := slices.BinarySearchFunc(values, 1, func(v config.Value, rank int) int { return rankOf(v) - rank })
-	erlang, err := config.Given(values[:own]...)
-	flags, failed := config.Given(values[own:]...)
-	if err = cmp.Or(err, failed); err != nil {
+	var fromErlang, own []config.Value
+	for _, v := range values {
+		if rankOf(v) <= erlangRank {
+			fromErlang = append(fromErlang, v)
+		} else {
+			own = append(own, v)
+		}
+	}
+	erlang, err := config.Given(fromErlang...)
+	if err != nil {
+		return nil, err
+	}
+	flags, err := config.Given(own...)
+	if err != nil {
 		return nil, err
 	}
 	layers := []*config.Layer{erlang}
@@ -172,6 +182,9 @@ func (f *ConfigFlags) read(a *cli.App, fs *pflag.FlagSet) (*config.Config, error
 	libcluster, _ := config.FromEnv(a.Strategies, a.LookupEnv)
 	return config.Merge(a.Strategies, append(layers, libcluster, flags)...)
 }
+
+// erlangRank is the rank of Erlang's variables.
+const erlangRank = 0
 
 // rankOf returns the precedence of a value. From lowest to highest: Erlang's variables, gonode's variables, flags.
 func rankOf(v config.Value) int {
@@ -210,9 +223,29 @@ func keyValue(text string) (config.Value, error) {
 	return config.Value{Key: key, YAML: value}, nil
 }
 
-// values returns the values of all flags that are set. Each --strategy creates a topology of the same name, which takes
-// its options from --form, --hosts and --option.
+// values returns the values of all flags that are set.
 func (f *ConfigFlags) values(a *cli.App, fs *pflag.FlagSet) ([]config.Value, error) {
+	values, err := f.topologyValues(a, fs)
+	if err != nil {
+		return nil, err
+	}
+	fs.Visit(func(flag *pflag.Flag) {
+		for _, key := range flag.Annotations[cli.KeyOf] {
+			for _, text := range cli.Texts(flag) {
+				values = append(values, config.Value{Key: key, Text: text, Origin: OriginOf(flag)})
+			}
+		}
+	})
+	for _, v := range f.settings {
+		v.Origin = config.Origin{Name: OriginOf(fs.Lookup("set")).Name + " " + v.Key}
+		values = append(values, v)
+	}
+	return values, nil
+}
+
+// topologyValues returns the values of the flags that describe topologies. Each --strategy creates a topology of the same
+// name, which takes its options from --form, --hosts and --option.
+func (f *ConfigFlags) topologyValues(a *cli.App, fs *pflag.FlagSet) ([]config.Value, error) {
 	var values []config.Value
 	var names []string
 	origin := func(flag string) config.Origin { return OriginOf(fs.Lookup(flag)) }
@@ -244,23 +277,16 @@ func (f *ConfigFlags) values(a *cli.App, fs *pflag.FlagSet) ([]config.Value, err
 	for _, v := range f.options {
 		v.Origin = config.Origin{Name: origin("option").Name + " " + v.Key}
 		if !strings.Contains(v.Key, ".") {
-			v.Key = append(names, "TOPOLOGY")[0] + "." + v.Key
+			topology := "TOPOLOGY" // a placeholder for the error message
+			if len(names) > 0 {
+				topology = names[0]
+			}
+			v.Key = topology + "." + v.Key
 			if len(names) != 1 {
 				return nil, cli.Usagef("%v needs one --strategy, or the name of a topology: %s", v.Origin, v.Key)
 			}
 		}
 		v.Key = "topologies." + v.Key
-		values = append(values, v)
-	}
-	fs.Visit(func(flag *pflag.Flag) {
-		for _, key := range flag.Annotations[cli.KeyOf] {
-			for _, text := range cli.Texts(flag) {
-				add(flag.Name, key, text)
-			}
-		}
-	})
-	for _, v := range f.settings {
-		v.Origin = config.Origin{Name: origin("set").Name + " " + v.Key}
 		values = append(values, v)
 	}
 	return values, nil

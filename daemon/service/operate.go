@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -54,24 +55,53 @@ func (r *runner) operate(ctx context.Context, c *config.Config, n *node.Node, lo
 		formed:  make(chan struct{}),
 		ready:   readiness{ready: r.program.Ready, log: logger, started: make(chan struct{}), shuttingDown: ctx.Done()},
 	}
-	runner, err := hooks.New(hooks.Config{Self: n.Name(), Hub: n.Events(), Hooks: c.Hooks, Logger: logger})
+	hookRunner, err := hooks.New(hooks.Config{Self: n.Name(), Hub: n.Events(), Hooks: c.Hooks, Logger: logger})
 	if err != nil {
 		return nil, &cli.UsageError{Err: err}
 	}
+	http := r.httpConfig(c, n, logger)
+	http.Hooks = hookRunner.Stats
+	http.Ready = o.ready.check
+	if o.server, err = r.serveHTTP(ctx, n, http); err != nil {
+		return nil, err
+	}
+
+	var hookCtx, watchCtx context.Context
+	hookCtx, o.cancelHooks = context.WithCancel(context.Background())
+	o.hookWorkers.Go(func() { hookRunner.Run(hookCtx) }) // exits when the hub closes or cancelHooks is called
+	watchCtx, o.cancelWatch = context.WithCancel(context.Background())
+	o.watching.Go(func() { // exits when cancelWatch is called
+		o.systemd.Watch(watchCtx, func() bool {
+			n.Nodes() // blocks if the node is deadlocked
+			return true
+		})
+	})
+	o.stopping = sync.OnceFunc(func() { o.announceShutdown(ctx, n) })
+	context.AfterFunc(ctx, o.stopping)
+	o.watching.Go(func() { o.announce(watchCtx, n) }) // exits when the program is ready or cancelWatch is called
+	return o, nil
+}
+
+// httpConfig completes the configuration of the HTTP server.
+func (r *runner) httpConfig(c *config.Config, n *node.Node, logger *slog.Logger) admin.Config {
 	http := c.HTTP
 	http.Version = cli.ReadBuild(debug.ReadBuildInfo()).Version
-	http.Hooks = runner.Stats
 	http.Logger = logger
 	http.Metrics = wrapCollectors(r.program.Metrics, logger)
-	http.Ready = o.ready.check
 	needsChecks := slices.ContainsFunc(c.Hooks, func(h hooks.Hook) bool { return h.Events.NeedsHealthChecks() })
 	if len(http.Listen) == 0 && !needsChecks {
 		http.PingInterval = -1 // no background polling, since only local commands use the server
 	}
-	if http.UserSocket, err = userSocket(r.App, n.Name()); err != nil {
+	socket, err := userSocket(r.App, n.Name())
+	if err != nil {
 		logger.Info("can't create the socket for local commands", "error", err)
 	}
-	// Call observe.Serve before starting the HTTP server, which immediately calls the functions that observe exports.
+	http.UserSocket = socket
+	return http
+}
+
+// serveHTTP starts the HTTP server, and exports the functions of package observe, which show its metrics.
+func (r *runner) serveHTTP(ctx context.Context, n *node.Node, cfg admin.Config) (*admin.Server, error) {
 	var listening atomic.Pointer[admin.Server]
 	metrics := func() []observe.Metric {
 		if server := listening.Load(); server != nil {
@@ -79,43 +109,33 @@ func (r *runner) operate(ctx context.Context, c *config.Config, n *node.Node, lo
 		}
 		return nil
 	}
-	if err := observe.Serve(n, observe.Options{Program: r.Name, Version: http.Version, Metrics: metrics}); err != nil {
+	// Call observe.Serve before starting the HTTP server, which immediately calls the functions that observe exports.
+	if err := observe.Serve(n, observe.Options{Program: r.Name, Version: cfg.Version, Metrics: metrics}); err != nil {
 		return nil, err
 	}
-	if o.server, err = r.listen(ctx, n, http); err != nil {
+	server, err := r.listen(ctx, n, cfg)
+	if err != nil {
 		return nil, err
 	}
-	listening.Store(o.server)
-	var hookCtx, watchCtx context.Context
-	hookCtx, o.cancelHooks = context.WithCancel(context.Background())
-	o.hookWorkers.Go(func() { runner.Run(hookCtx) }) // exits when the hub closes or cancelHooks is called
-	watchCtx, o.cancelWatch = context.WithCancel(context.Background())
-	o.watching.Go(func() { // exits when cancelWatch is called
-		o.systemd.Watch(watchCtx, func() bool { n.Nodes(); return true })
-	})
-	o.stopping = sync.OnceFunc(func() {
-		o.logNotifyError(o.systemd.Stopping())
-		if ctx.Err() != nil {
-			attrs := []any{"reason", shutdownReason(context.Cause(ctx))}
-			if calls := n.Stats().Unfinished(); calls != "none" {
-				attrs = append(attrs, "calls", calls)
-			}
-			logger.Info("shutting down", attrs...)
-		}
-	})
-	context.AfterFunc(ctx, o.stopping)
-	o.watching.Go(func() { o.announce(watchCtx, n) }) // exits when the program is ready or cancelWatch is called
-	return o, nil
+	listening.Store(server)
+	return server, nil
 }
 
 // listen starts the HTTP server. If the program has replaced a previous instance, listen retries for a while, because
 // that instance releases its node name shortly before it closes its HTTP ports.
 func (r *runner) listen(ctx context.Context, n *node.Node, cfg admin.Config) (*admin.Server, error) {
-	for begin := time.Now(); ; {
+	begin := time.Now()
+	for {
 		server := admin.New(n, cfg)
 		err := server.Start()
-		if err == nil || !r.hadPredecessor || time.Since(begin) > closingTime || !pace.Sleep(ctx, predecessorPause) {
-			return server, err
+		if err == nil {
+			return server, nil
+		}
+		if !r.hadPredecessor || time.Since(begin) > closingTime {
+			return nil, err
+		}
+		if !pace.Sleep(ctx, predecessorPause) {
+			return nil, err
 		}
 	}
 }
@@ -143,20 +163,11 @@ func (o *operations) announce(ctx context.Context, n *node.Node) {
 	})
 	defer extending.Wait()
 	defer cancel()
-	for begin, isRunning := time.Now(), true; isRunning; {
-		select {
-		case <-o.ready.started:
-			isRunning = false
-		case <-time.After(slowStart):
-			o.logger.Warn("Options.Start has not returned yet", "after", time.Since(begin).Round(time.Second).String())
-		case <-ctx.Done():
-			return
-		}
+	if !o.awaitStarted(ctx) {
+		return
 	}
-	for pause := readyPause; o.ready.check() != nil; pause = min(2*pause, maxReadyPause) {
-		if !pace.Sleep(ctx, pause) {
-			return
-		}
+	if !o.awaitReady(ctx) {
+		return
 	}
 	cancel()
 	extending.Wait() // otherwise Extend could overwrite the status that Ready sets
@@ -165,6 +176,46 @@ func (o *operations) announce(ctx context.Context, n *node.Node) {
 		o.parent.Ready(ctx)
 	}
 	o.logNotifyError(o.systemd.Ready(fmt.Sprintf("%s listens at %s", n.Name(), n.Addr())))
+}
+
+// awaitStarted waits until Program.Start has returned. It returns false if ctx is done first.
+func (o *operations) awaitStarted(ctx context.Context) bool {
+	begin := time.Now()
+	for {
+		select {
+		case <-o.ready.started:
+			return true
+		case <-time.After(slowStart):
+			o.logger.Warn("Options.Start has not returned yet", "after", time.Since(begin).Round(time.Second).String())
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// awaitReady polls Program.Ready until it succeeds. It returns false if ctx is done first.
+func (o *operations) awaitReady(ctx context.Context) bool {
+	pause := readyPause
+	for o.ready.check() != nil {
+		if !pace.Sleep(ctx, pause) {
+			return false
+		}
+		pause = min(2*pause, maxReadyPause)
+	}
+	return true
+}
+
+// announceShutdown notifies systemd. If ctx has caused the shutdown, it also logs the reason.
+func (o *operations) announceShutdown(ctx context.Context, n *node.Node) {
+	o.logNotifyError(o.systemd.Stopping())
+	if ctx.Err() == nil {
+		return
+	}
+	attrs := []any{"reason", shutdownReason(context.Cause(ctx))}
+	if calls := n.Stats().Unfinished(); calls != "none" {
+		attrs = append(attrs, "calls", calls)
+	}
+	o.logger.Info("shutting down", attrs...)
 }
 
 // await waits for the cluster to form. It gives up after limit, unless limit is negative. It fails only if ctx is done.
@@ -198,6 +249,22 @@ func (o *operations) await(ctx context.Context, n *node.Node, limit time.Duratio
 func (o *operations) logNotifyError(err error) {
 	if err != nil {
 		o.logger.Warn("can't notify systemd", "error", err)
+	}
+}
+
+// reloadOnHangup calls reload for each signal on hangups, until ctx is done or stop is called. stop waits for a reload
+// that is in progress.
+func (o *operations) reloadOnHangup(ctx context.Context, hangups <-chan os.Signal, reload func(context.Context) error) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var reloading sync.WaitGroup
+	reloading.Go(func() { // exits when ctx is done
+		onHangup(ctx, hangups, func() {
+			o.reload(func() error { return reload(ctx) })
+		})
+	})
+	return func() {
+		cancel()
+		reloading.Wait()
 	}
 }
 

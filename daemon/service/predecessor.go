@@ -59,19 +59,27 @@ func awaitPredecessor(ctx context.Context, cfg node.Config, systemd *sdnotify.No
 		cmp.Or(cfg.Logger, slog.Default()).Info(status, "name", cfg.Name)
 		extending.Go(func() { systemd.Extend(waiting, status) }) // exits when waiting is canceled
 	})
-	for since := time.Now(); ; held = true {
+	since := time.Now()
+	for {
 		address := holderAddress(ctx, cfg)
 		if address == "" {
 			return held
 		}
-		pause, timeout := signalTime, signalTime
+		held = true
+		pause := signalTime
+		timeout := signalTime
 		switch probeHolder(ctx, cfg, address, announce) {
 		case holderLeft:
-			since, pause = time.Now(), predecessorPause
+			since = time.Now()
+			pause = predecessorPause
 		case holderClosing:
-			pause, timeout = 4*predecessorPause, closingTime
+			pause = 4 * predecessorPause
+			timeout = closingTime
 		}
-		if time.Since(since) > timeout || !pace.Sleep(ctx, pause) {
+		if time.Since(since) > timeout {
+			return true
+		}
+		if !pace.Sleep(ctx, pause) {
 			return true
 		}
 	}
@@ -102,14 +110,19 @@ func holderAddress(ctx context.Context, cfg node.Config) string {
 	if cfg.Listener != nil || port == "" {
 		return ""
 	}
-	ln, err := net.Listen("tcp", cfg.Listen)
-	if err == nil {
-		ln.Close()
-	}
-	if !syserr.Is(err, syscall.EADDRINUSE) {
+	if !isInUse(cfg.Listen) {
 		return ""
 	}
 	return net.JoinHostPort(host, port)
+}
+
+// isInUse reports whether another socket listens at address.
+func isInUse(address string) bool {
+	ln, err := net.Listen("tcp", address)
+	if err == nil {
+		ln.Close()
+	}
+	return syserr.Is(err, syscall.EADDRINUSE)
 }
 
 // probeHolder connects to the node at address as a temporary hidden node. If that node is shutting down, probeHolder
@@ -157,5 +170,8 @@ func isShuttingDown(ctx context.Context, n *node.Node, name string) bool {
 		return errors.Is(err, gen.ErrNoConnection)
 	}
 	var status etf.Tuple
-	return n.RPC(ctx, name, "init", "get_status", &status) == nil && len(status) > 0 && status[0] == gen.Atom("stopping")
+	if err := n.RPC(ctx, name, "init", "get_status", &status); err != nil {
+		return false
+	}
+	return len(status) > 0 && status[0] == gen.Atom("stopping")
 }

@@ -13,7 +13,6 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -156,8 +155,11 @@ func (r *runner) run(ctx context.Context, fs *pflag.FlagSet) error {
 // checkDefaultName returns an error if the default node name can't work, because the node is visible and discovers its
 // peers through Kubernetes. Those peers are on other hosts, and would resolve the default name to themselves.
 func checkDefaultName(hidden bool, topologies []*config.Topology) error {
+	if hidden {
+		return nil
+	}
 	for _, t := range topologies {
-		if !hidden && strings.HasPrefix(t.Strategy, "kubernetes") {
+		if strings.HasPrefix(t.Strategy, "kubernetes") {
 			return cli.WithHint(cli.Usagef("other pods can't connect to a node with the default name %s", node.DefaultName),
 				"set --name with the address of the pod, such as go@10.1.2.3")
 		}
@@ -183,7 +185,8 @@ func (r *runner) serve(ctx context.Context, fs *pflag.FlagSet, cfg node.Config, 
 	r.waiting.Store(wait != 0)
 	cfg.Wait = 0 // wait in o.await instead, so that health checks are served in the meantime
 	cfg.DrainTime = cmp.Or(cfg.DrainTime, DrainTime)
-	if r.hadPredecessor = awaitPredecessor(ctx, cfg, sdnotify.FromEnv(r.LookupEnv)); ctx.Err() != nil {
+	r.hadPredecessor = awaitPredecessor(ctx, cfg, sdnotify.FromEnv(r.LookupEnv))
+	if ctx.Err() != nil {
 		return nil
 	}
 	n, err := node.Start(ctx, cfg)
@@ -212,8 +215,8 @@ func (r *runner) serve(ctx context.Context, fs *pflag.FlagSet, cfg node.Config, 
 		return err
 	}
 	s.operations = o
-	if o.await(ctx, n, wait, cfg.MinMembers) != nil {
-		return nil
+	if err := o.await(ctx, n, wait, cfg.MinMembers); err != nil {
+		return nil // ctx is done, which is not a failure
 	}
 	r.waiting.Store(false)
 	if err := r.start(ctx, n, s); err != nil {
@@ -227,15 +230,17 @@ func (r *runner) serve(ctx context.Context, fs *pflag.FlagSet, cfg node.Config, 
 	close(o.ready.started)
 	go new(memoryReleaser).run(ctx) // exits when ctx is done
 	if len(r.node.Config.Files) > 0 {
-		ctx, cancel := context.WithCancel(ctx)
 		started := active.config
-		var reloading sync.WaitGroup
-		defer reloading.Wait()
-		defer cancel()
-		reloading.Go(func() { // exits when ctx is done
-			onHangup(ctx, hangups, func() { o.reload(func() error { return r.node.reload(ctx, r.App, fs, n, active, started) }) })
+		stop := o.reloadOnHangup(ctx, hangups, func(ctx context.Context) error {
+			return r.node.reload(ctx, r.App, fs, n, active, started)
 		})
+		defer stop()
 	}
+	return r.follow(ctx, n)
+}
+
+// follow returns when the program should shut down.
+func (r *runner) follow(ctx context.Context, n *node.Node) error {
 	if r.program.Follow != nil {
 		return r.program.Follow(ctx, n)
 	}
@@ -271,7 +276,10 @@ func (r *runner) start(ctx context.Context, n *node.Node, s *shutdown) error {
 
 // UnlessDone filters an error from node.Start. It returns nil if startup failed because ctx was done, and err otherwise.
 func UnlessDone(ctx context.Context, err error) error {
-	if ctx.Err() != nil && (errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)) {
+	if ctx.Err() == nil {
+		return err
+	}
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return nil
 	}
 	return err
@@ -316,10 +324,20 @@ func (f *NodeFlags) prepare(ctx context.Context, a *cli.App, fs *pflag.FlagSet) 
 
 // chosenLogFormat returns the log format that the user has set, or "".
 func chosenLogFormat(c *config.Config) string {
-	if slices.ContainsFunc(c.Settings(), func(s config.Setting) bool { return s.Key == "log_format" && s.Origin != config.Origin{} }) {
-		return c.LogFormat
+	if originOfKey(c, "log_format") == (config.Origin{}) {
+		return ""
 	}
-	return ""
+	return c.LogFormat
+}
+
+// originOfKey returns where a key was set, or the zero Origin if it has its default.
+func originOfKey(c *config.Config, key string) config.Origin {
+	for _, s := range c.Settings() {
+		if s.Key == key {
+			return s.Origin
+		}
+	}
+	return config.Origin{}
 }
 
 // reload rereads the configuration and applies the changes that don't need a restart. The "started" argument is n's original
@@ -328,27 +346,16 @@ func (f *NodeFlags) reload(ctx context.Context, a *cli.App, fs *pflag.FlagSet, n
 	log := active.env.Logger
 	var sources *config.Sources
 	next, err := f.Config.merge(ctx, a, fs)
-	if err == nil && next.Empty != "" {
-		err = fmt.Errorf("%s is empty", next.Empty)
-	}
 	if err == nil {
-		sources, err = next.Sources(active.env, active.sources)
-	}
-	if err == nil && slices.Contains(active.config.Changes(next).Restart, "permissions") {
-		err = checkPermissions(n, next.Node.Permissions, next) // report typos now, not at the next restart
-	}
-	if err == nil {
-		cfg := next.Node
-		cfg.Topologies = sources.List()
-		active.customization.apply(&cfg)
-		err = n.Discovery().Reconfigure(cfg.Topologies, cfg.Prune, cfg.MinMembers)
+		sources, err = active.reconfigure(n, next)
 	}
 	if err != nil {
 		log.ErrorContext(ctx, "configuration not reloaded", "error", err)
 		return err
 	}
 	changes := active.config.Changes(next)
-	active.config, active.sources = next, sources
+	active.config = next
+	active.sources = sources
 	active.level.Set(cli.LogLevel(next.LogLevel))
 	active.useSettings(a)
 	log.InfoContext(ctx, "configuration reloaded", "applied", fmt.Sprint(changes.Live))
@@ -358,18 +365,34 @@ func (f *NodeFlags) reload(ctx context.Context, a *cli.App, fs *pflag.FlagSet, n
 	return nil
 }
 
+// reconfigure checks next, and applies its discovery settings to n. It returns the strategies that n then uses.
+func (active *activeConfig) reconfigure(n *node.Node, next *config.Config) (*config.Sources, error) {
+	if next.Empty != "" {
+		return nil, fmt.Errorf("%s is empty", next.Empty)
+	}
+	sources, err := next.Sources(active.env, active.sources)
+	if err != nil {
+		return nil, err
+	}
+	if slices.Contains(active.config.Changes(next).Restart, "permissions") {
+		// Report typos now, not at the next restart.
+		if err := checkPermissions(n, next.Node.Permissions, next); err != nil {
+			return nil, err
+		}
+	}
+	cfg := next.Node
+	cfg.Topologies = sources.List()
+	active.customization.apply(&cfg)
+	return sources, n.Discovery().Reconfigure(cfg.Topologies, cfg.Prune, cfg.MinMembers)
+}
+
 // checkPermissions returns an error, with the position in the configuration, if a permission is misspelled.
 func checkPermissions(n *node.Node, permissions []node.Permission, c *config.Config) error {
 	err := n.CheckPermissions(permissions)
 	if err == nil {
 		return nil
 	}
-	wrong := &config.Error{Key: "permissions", Problem: err.Error(), Err: err}
-	settings := c.Settings()
-	if i := slices.IndexFunc(settings, func(s config.Setting) bool { return s.Key == wrong.Key }); i >= 0 {
-		wrong.Origin = settings[i].Origin
-	}
-	return wrong
+	return &config.Error{Origin: originOfKey(c, "permissions"), Key: "permissions", Problem: err.Error(), Err: err}
 }
 
 // whileOpen returns a context that is canceled if out is a terminal and that terminal is closed. It detects this

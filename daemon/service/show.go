@@ -72,20 +72,26 @@ func checkFiles(a *cli.App, c *config.Config) config.Errors {
 		if path == "" {
 			continue
 		}
-		var err error
-		if s.Key == "cookie_file" {
-			_, err = a.CookieFile(path)
-		} else if file, failed := os.Open(path); failed != nil {
-			err = failed
-		} else {
-			file.Close()
-		}
-		if err != nil {
+		if err := checkFile(a, s.Key, path); err != nil {
 			problem := strings.TrimPrefix(err.Error(), "cookie file: ") // redundant, since the error shows the key
 			wrong = append(wrong, &config.Error{Origin: s.Origin, Key: s.Key, Problem: problem, Err: err})
 		}
 	}
 	return wrong
+}
+
+// checkFile checks the file that a key names.
+func checkFile(a *cli.App, key, path string) error {
+	if key == "cookie_file" {
+		_, err := a.CookieFile(path)
+		return err
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	file.Close()
+	return nil
 }
 
 // settingLine is a line in the output of config show.

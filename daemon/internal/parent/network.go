@@ -17,9 +17,13 @@ import (
 // lookupTime is the DNS timeout, so that an unresolvable host name doesn't delay startup for long.
 const lookupTime = 2 * time.Second
 
+const loopbackOnly = "127.0.0.1:0"
+
 // Configure adapts cfg to the parent's settings. It overrides the name and the cookie, even if the program has set them.
 func (p *Parent) Configure(ctx context.Context, cfg *node.Config) {
-	cfg.Name, cfg.Cookie, cfg.Hidden = p.name, p.cookie, true
+	cfg.Name = p.name
+	cfg.Cookie = p.cookie
+	cfg.Hidden = true
 
 	// Process groups and broadcasts only reach connected nodes, so the node must also connect to the parent's peers.
 	cfg.MeshInterval = cmp.Or(cfg.MeshInterval, node.DefaultMeshInterval)
@@ -46,11 +50,13 @@ func (p *Parent) Configure(ctx context.Context, cfg *node.Config) {
 	if !registered {
 		cfg.EPMD = epmd.None
 	}
-	// Listen only on loopback if other nodes couldn't connect anyway: either the port is random and there is no epmd to
-	// publish it, or the host in the node's name is unusable on this machine.
+	// Listen only on loopback if other nodes couldn't connect anyway.
 	hasRandomPort := cfg.Listen == "" || strings.HasSuffix(cfg.Listen, ":0")
-	if !registered && hasRandomPort || cfg.Listen == "" && !canListen(ctx, hosts, host) {
-		cfg.Listen = "127.0.0.1:0"
+	switch {
+	case hasRandomPort && !registered: // no epmd publishes the port
+		cfg.Listen = loopbackOnly
+	case cfg.Listen == "" && !canListen(ctx, hosts, host):
+		cfg.Listen = loopbackOnly
 	}
 }
 

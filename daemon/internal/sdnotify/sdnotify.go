@@ -34,6 +34,8 @@ func FromEnv(lookup func(string) (string, bool)) *Notifier {
 	return n
 }
 
+func (n *Notifier) isActive() bool { return n != nil && n.socket != "" }
+
 // Ready reports that the service has finished starting or reloading. The status argument appears in "systemctl status".
 func (n *Notifier) Ready(status string) error { return n.send("READY=1", "STATUS="+oneLine(status)) }
 
@@ -48,7 +50,7 @@ func (n *Notifier) Reloading() error {
 // Extend keeps extending systemd's start timeout (TimeoutStartSec) until ctx is done. The status argument appears in
 // the output of "systemctl status".
 func (n *Notifier) Extend(ctx context.Context, status string) {
-	if n == nil || n.socket == "" {
+	if !n.isActive() {
 		return
 	}
 	ticker := time.NewTicker(extension / 3)
@@ -73,7 +75,7 @@ func oneLine(s string) string { return strings.ReplaceAll(s, "\n", " ") }
 // result is true. If alive blocks or returns false for too long, systemd restarts the service. If the unit has no
 // watchdog, Watch returns immediately.
 func (n *Notifier) Watch(ctx context.Context, alive func() bool) {
-	if n == nil || n.socket == "" || n.watchdog == 0 {
+	if !n.isActive() || n.watchdog == 0 {
 		return
 	}
 	ticker := time.NewTicker(n.watchdog / 2)
@@ -94,7 +96,7 @@ func (n *Notifier) Watch(ctx context.Context, alive func() bool) {
 const sendTimeout = time.Second
 
 func (n *Notifier) send(lines ...string) error {
-	if n == nil || n.socket == "" {
+	if !n.isActive() {
 		return nil
 	}
 	// If the name begins with @, package net uses the abstract namespace.
