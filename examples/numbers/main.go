@@ -67,15 +67,23 @@ func start(ctx context.Context, n *node.Node, file, from string) error {
 		}
 	}
 	err = node.ServeMethods(n, "numbers", node.Methods{"next(kind)": s.next, "hand_over(successor)": s.handOver})
-	if err != nil || from == "" || !isNew && s.Successor == "" {
+	if err != nil {
 		return err
 	}
+	isInCharge := !isNew && s.Successor == ""
+	if from == "" || isInCharge {
+		return nil
+	}
+	return s.takeOver(ctx, from)
+}
 
+// takeOver gets the last numbers from the node that is in charge. The caller must hold s.mu.
+func (s *numbers) takeOver(ctx context.Context, from string) error {
 	s.Successor = from // if the handover fails, calls are forwarded to the old node
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	var last map[string]int
-	if err := s.ask(ctx, from, etf.Tuple{gen.Atom("hand_over"), n.Name()}, &last); err != nil {
+	if err := s.ask(ctx, from, etf.Tuple{gen.Atom("hand_over"), s.node.Name()}, &last); err != nil {
 		return fmt.Errorf("take over from %s: %w", from, err)
 	}
 	return s.save(state{Last: last})

@@ -31,24 +31,31 @@ import (
 )
 
 func main() {
+	if err := run(); err != nil {
+		fmt.Fprintln(os.Stderr, "team:", err)
+		os.Exit(1)
+	}
+}
+
+func run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	n, err := node.Start(ctx, node.Config{
 		Name:   cmp.Or(os.Getenv("GONODE_NAME"), "team@127.0.0.1"),
 		Cookie: os.Getenv("GONODE_COOKIE"), // if empty, ~/.erlang.cookie is used
 	})
-	if err == nil {
-		if err = play(ctx, os.Stdout, n); errors.Is(err, context.Canceled) {
-			err = nil
-		}
+	if err != nil {
+		return err
+	}
+	defer func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
 		n.Shutdown(ctx)
+	}()
+	if err := play(ctx, os.Stdout, n); !errors.Is(err, context.Canceled) {
+		return err
 	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "team:", err)
-		os.Exit(1)
-	}
+	return nil
 }
 
 // play joins the group team and prints its activity until ctx is done.

@@ -29,10 +29,15 @@ func shrink(ctx context.Context, j job) ([]byte, error) {
 	if err != nil {
 		return nil, err // the caller gets {:error, text}
 	}
-	width, from := j.Width, large.Bounds().Size()
-	small := image.NewRGBA(image.Rect(0, 0, width, from.Y*width/from.X))
-	for i := 0; i < len(small.Pix)/4 && ctx.Err() == nil; i++ { // ctx is canceled if the caller gives up
-		small.Set(i%width, i/width, large.At(i%width*from.X/width, i/width*from.X/width))
+	from := large.Bounds().Size()
+	small := image.NewRGBA(image.Rect(0, 0, j.Width, from.Y*j.Width/from.X))
+	for y := range small.Bounds().Max.Y {
+		if ctx.Err() != nil { // the caller has given up
+			break
+		}
+		for x := range j.Width {
+			small.Set(x, y, large.At(x*from.X/j.Width, y*from.X/j.Width))
+		}
 	}
 	var out bytes.Buffer
 	err = png.Encode(&out, small)
