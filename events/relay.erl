@@ -1,56 +1,119 @@
-%% Runs on a node with subscribers, and distributes each batch of events from the Go node exactly once; see relay.go.
-%% It exits with the server, when it is told to stop, or when it is disconnected and either has no subscribers or has waited
-%% for Patience milliseconds. It never connects to the Go node: that is left to discovery.
-Node = node(Server),
-Subscribers = ets:new(gonode_subscribers, [private]), % {Pid, Group, Monitor}
-Exited = ets:new(gonode_exited, [private]),           % {Pid}, until a batch confirms that the server knows
+%% The relay runs on a node with subscribers, and distributes each batch of events from the Go node
+%% exactly once; see relay.go. It never connects to the Go node: that is left to discovery.
+%%
+%% It exits with the server, when it is told to stop, or when it is disconnected and either has no
+%% subscribers or has lost patience.
+%%
+%% Input:   Server - the pid of the event server on the Go node
+%% Input:   Feed - the id by which the server knows this relay's subscribers
+%% Input:   Patience - how long to wait for a lost connection, in milliseconds
+%% Result:  ok, when the relay exits.
+%% Cost:    One process with two private ETS tables, a monitor for each subscriber, and one local
+%%          message for each event and subscriber.
+
+GoNode = node(Server),
+
+%% {Pid, Group, Monitor} for each subscriber. The members of a group receive the same messages.
+Subscribers = ets:new(gonode_subscribers, [private]),
+
+%% {Pid} for each subscriber that has exited, until a batch confirms that the server knows.
+Exited = ets:new(gonode_exited, [private]),
+
 Tell = fun(Tag, Body) -> erlang:send(Server, {Tag, self(), Body}, [noconnect]) end,
-Deliver = fun(Detached, Published, CatchUps) ->
-                  [demonitor(Monitor) || Pid <- Detached, ets:delete(Exited, Pid), {_, _, Monitor} <- ets:take(Subscribers, Pid)],
-                  %% This code is interpreted, so the loop over a group is left to compiled functions.
-                  [lists:zipwith(fun erlang:send/2, Pids, lists:duplicate(length(Pids), Message))
-                   || {Group, Messages} <- Published,
-                      Pids <- [ets:select(Subscribers, [{{'$1', Group, '_'}, [], ['$1']}])],
-                      Message <- Messages],
-                  [Pid ! Message || {Pid, Messages, _} <- CatchUps, Message <- Messages],
-                  ets:insert(Subscribers, [{Pid, Group, monitor(process, Pid)} || {Pid, _, Group} <- CatchUps])
-          end,
-%% Returns the state of the connection. Monitoring the server also tells whether the Go node has restarted.
-Connect = fun() ->
-                  case lists:member(Node, nodes(connected)) of
-                      true ->
-                          Monitor = monitor(process, Server),
-                          Tell(ready, Feed),
-                          Tell(exited, lists:append(ets:match(Exited, {'$1'}))),
-                          {up, Monitor};
-                      false ->
-                          {down, erlang:start_timer(Patience, self(), patience)}
-                  end
-          end,
-Relay = fun Relay(Last, {State, Ref} = Connection) ->
-                State =:= up orelse ets:info(Subscribers, size) > 0 orelse throw(stop),
-                receive
-                    {deliver, ID, Detached, Published, CatchUps} ->
-                        ID > Last andalso Deliver(Detached, Published, CatchUps),
-                        Tell(delivered, ID),
-                        Relay(max(ID, Last), Connection);
-                    {'DOWN', Ref, _, _, noconnection} ->
-                        Relay(Last, Connect());
-                    {'DOWN', Ref, _, _, _} ->
-                        ok;
-                    {'DOWN', _, _, Pid, _} ->
-                        ets:take(Subscribers, Pid) =/= [] andalso ets:insert(Exited, {Pid}) andalso Tell(exited, [Pid]),
-                        Relay(Last, Connection);
-                    {nodeup, Node, _} when State =:= down ->
-                        erlang:cancel_timer(Ref),
-                        Relay(Last, Connect());
-                    {timeout, Ref, patience} ->
-                        ok;
-                    stop ->
-                        ok;
-                    _ ->
-                        Relay(Last, Connection)
-                end
-        end,
+
+Detach = fun(Pid) ->
+    ets:delete(Exited, Pid),
+    case ets:take(Subscribers, Pid) of
+        [{_, _, Monitor}] -> demonitor(Monitor);
+        [] -> ok
+    end
+end,
+
+%% This code is interpreted, so the loop over a group is left to compiled functions.
+Publish = fun({Group, Messages}) ->
+    Pids = ets:select(Subscribers, [{{'$1', Group, '_'}, [], ['$1']}]),
+    [lists:zipwith(fun erlang:send/2, Pids, lists:duplicate(length(Pids), Message))
+     || Message <- Messages]
+end,
+
+%% Sends a subscriber the messages that it has missed, and adds it to its group.
+Attach = fun({Pid, Missed, Group}) ->
+    [Pid ! Message || Message <- Missed],
+    ets:insert(Subscribers, {Pid, Group, monitor(process, Pid)})
+end,
+
+%% Delivers a batch unless it is a duplicate, and returns the id of the last delivered batch.
+Deliver = fun
+    ({deliver, Id, Detached, Published, CatchUps}, LastId) when Id > LastId ->
+        lists:foreach(Detach, Detached),
+        lists:foreach(Publish, Published),
+        lists:foreach(Attach, CatchUps),
+        Tell(delivered, Id),
+        Id;
+    ({deliver, Id, _, _, _}, LastId) ->
+        Tell(delivered, Id),
+        LastId
+end,
+
+ReportExit = fun(Pid) ->
+    case ets:take(Subscribers, Pid) of
+        [] ->
+            ok;
+        [_] ->
+            ets:insert(Exited, {Pid}),
+            Tell(exited, [Pid])
+    end
+end,
+
+%% Returns the state of the connection: {up, Monitor} or {down, Timer}. Monitoring the server also
+%% tells whether the Go node has restarted.
+CheckConnection = fun() ->
+    case lists:member(GoNode, nodes(connected)) of
+        true ->
+            Monitor = monitor(process, Server),
+            Tell(ready, Feed),
+            Tell(exited, lists:append(ets:match(Exited, {'$1'}))),
+            {up, Monitor};
+        false ->
+            {down, erlang:start_timer(Patience, self(), patience)}
+    end
+end,
+
+%% Handles one message, and returns the next {LastId, Connection}, or stop.
+HandleMessage = fun(LastId, {State, Ref} = Connection) ->
+    receive
+        {deliver, _, _, _, _} = Batch ->
+            {Deliver(Batch, LastId), Connection};
+        {'DOWN', Ref, _, _, noconnection} ->
+            {LastId, CheckConnection()};
+        {'DOWN', Ref, _, _, _} ->
+            stop;
+        {'DOWN', _, _, Subscriber, _} ->
+            ReportExit(Subscriber),
+            {LastId, Connection};
+        {nodeup, GoNode, _} when State =:= down ->
+            erlang:cancel_timer(Ref),
+            {LastId, CheckConnection()};
+        {timeout, Ref, patience} ->
+            stop;
+        stop ->
+            stop;
+        _ ->
+            {LastId, Connection}
+    end
+end,
+
+Loop = fun
+    Loop({LastId, {up, _} = Connection}) ->
+        Loop(HandleMessage(LastId, Connection));
+    Loop({LastId, {down, _} = Connection}) ->
+        case ets:info(Subscribers, size) of
+            0 -> ok;
+            _ -> Loop(HandleMessage(LastId, Connection))
+        end;
+    Loop(stop) ->
+        ok
+end,
+
 net_kernel:monitor_nodes(true, [{node_type, all}]),
-try Relay(0, Connect()) catch stop -> ok end.
+Loop({0, CheckConnection()}).

@@ -2,7 +2,7 @@ package events
 
 import (
 	"context"
-	_ "embed" // for relay.erl
+	"embed"
 	"time"
 
 	"ergo.services/ergo/gen"
@@ -12,14 +12,14 @@ import (
 	"gonode/internal/otp/evaluate"
 )
 
-// relayProgram is the source of the relay: a process on the subscribers' node that monitors them and forwards batches.
+// programs has the source of the relay: a process on the subscribers' node that monitors them and forwards batches.
 //
 // When a connection breaks, the sender can't know which of its last messages have arrived. Sending them again could
 // repeat an event, and not sending them could lose one. The relay therefore acknowledges each batch and ignores
 // duplicates, so the feed can simply resend the unacknowledged batch after a reconnect.
 //
 //go:embed relay.erl
-var relayProgram []byte
+var programs embed.FS
 
 // relayPatience is how long a relay waits for a lost connection to be restored. It exceeds retention, because the two
 // nodes may notice the loss at different times.
@@ -42,7 +42,8 @@ func castRelay(server gen.PID, feed int64, send func(message any) error) error {
 		return send(etf.Tuple{gen.Atom("$gen_cast"), request})
 	}
 	variables := map[string]any{"Server": server, "Feed": feed, "Patience": relayPatience.Milliseconds()}
-	return evaluate.Run(context.Background(), cast, relayProgram, variables, nil)
+	relay := evaluate.Program{Files: programs, Name: "relay.erl"}
+	return relay.Run(context.Background(), cast, variables, nil)
 }
 
 func (f *feed) hasRelay() bool { return f.relay != gen.PID{} }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -159,8 +160,8 @@ func (r *relayPair) start(impatient bool) {
 	spawn := func(ctx context.Context, module, function string, result any, args ...any) error {
 		return r.g.RPC(ctx, r.b.Name(), "erlang", "spawn", result, gen.Atom(module), gen.Atom(function), etf.List(args))
 	}
-	program := []byte(harness.ReadFile(r.t, "events/relay.erl"))
-	require.NoError(r.t, evaluate.Run(harness.Context(r.t), spawn, program, variables, &r.relay))
+	program := evaluate.Program{Files: os.DirFS(harness.Root + "/events"), Name: "relay.erl"}
+	require.NoError(r.t, program.Run(harness.Context(r.t), spawn, variables, &r.relay))
 
 	r.model = &relaytest.Model{
 		Feed:  7,

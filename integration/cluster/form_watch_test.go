@@ -1,25 +1,18 @@
 package cluster
 
 import (
-	"os"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
 	"gonode/integration/harness"
 	"gonode/integration/needs"
-	"gonode/internal/otp/evaluate"
 )
 
 // watch.erl must exit when its timeout expires, even if other hidden nodes such as health checks keep connecting. It must
 // also exit as soon as the Go node disconnects. Otherwise, its processes would accumulate on the Erlang node.
 func TestFormWatcherExitsOnTimeoutOrDisconnect(t *testing.T) {
 	needs.Long(t)
-	watch, err := os.ReadFile("../../strategy/form/watch.erl")
-	require.NoError(t, err)
-	program := slices.Concat(evaluate.KernelProgram, watch)
+	program := harness.ReadFile(t, "internal/otp/evaluate/kernel.erl") + harness.ReadFile(t, "strategy/form/watch.erl")
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		a := c.Beam("a")
 		c.Beam("b")
@@ -46,7 +39,7 @@ func TestFormWatcherExitsOnTimeoutOrDisconnect(t *testing.T) {
 				%s,
 				Reason = gonode_test:down(Monitor),
 				exit(Checks, kill),
-				Reason`, end.limit, strings.TrimSuffix(strings.TrimSpace(string(program)), "."), end.gone)
+				Reason`, end.limit, strings.TrimSuffix(strings.TrimSpace(program), "."), end.gone)
 		}
 	})
 }

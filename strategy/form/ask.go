@@ -1,10 +1,8 @@
 package form
 
 import (
-	"bytes"
 	"context"
-	_ "embed"
-	"regexp"
+	"embed"
 	"time"
 
 	"ergo.services/ergo/gen"
@@ -23,35 +21,8 @@ type Asker struct {
 	Self string
 }
 
-// The Erlang programs. The files each.erl and visit.erl define helpers, and are prepended to the programs that need them.
-var (
-	//go:embed watch.erl
-	watchProgram []byte
-	//go:embed each.erl
-	eachProgram []byte
-	//go:embed visit.erl
-	visitProgram []byte
-	//go:embed probe.erl
-	probeProgram []byte
-	//go:embed connect.erl
-	connectProgram []byte
-	//go:embed identify.erl
-	identifyProgram []byte
-)
-
-// programs maps each kind of request to its program. Comments and indentation are stripped so that nodes
-// parse the programs faster.
-var programs = func() map[Kind][]byte {
-	margin := regexp.MustCompile(`(?m)^\s*(%.*)?`)
-	program := func(parts ...[]byte) []byte { return margin.ReplaceAll(bytes.Join(parts, nil), nil) }
-	return map[Kind][]byte{
-		Watch:    program(evaluate.KernelProgram, watchProgram),
-		Probe:    program(evaluate.ReachProgram, eachProgram, visitProgram, probeProgram),
-		Connect:  program(eachProgram, connectProgram),
-		Identify: program(visitProgram, identifyProgram),
-		Visit:    program(visitProgram, identifyProgram),
-	}
-}()
+//go:embed *.erl
+var programs embed.FS
 
 // Timeouts of the requests.
 const (
@@ -99,13 +70,25 @@ func (a Asker) run(ctx context.Context, q Request, limit time.Duration, result a
 	for _, name := range q.To {
 		to = append(to, gen.Atom(name))
 	}
-	return evaluate.Run(ctx, a.on(q.From), programs[q.Kind], map[string]any{
-		"MayConnect": q.Kind == Visit,
-		"Limit":      limit.Milliseconds(),
-		"Self":       gen.Atom(a.Self),
-		"To":         to,
-		"Version":    q.Version,
-	}, result)
+	program := evaluate.Program{Files: programs}
+	variables := map[string]any{"Limit": limit.Milliseconds()}
+	switch q.Kind {
+	case Watch:
+		program.Name = "watch.erl"
+		variables["Self"] = gen.Atom(a.Self)
+		variables["Version"] = q.Version
+	case Probe:
+		program.Name = "probe.erl"
+		variables["To"] = to
+	case Connect:
+		program.Name = "connect.erl"
+		variables["To"] = to
+	case Identify, Visit:
+		program.Name = "identify.erl"
+		variables["To"] = to
+		variables["MayConnect"] = q.Kind == Visit
+	}
+	return program.Run(ctx, a.on(q.From), variables, result)
 }
 
 // reach checks whether q.From can reach the port of the node in q.To.

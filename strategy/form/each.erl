@@ -1,11 +1,29 @@
-%% Each(F, Nodes) calls F for each node, 64 at a time, and returns {Node, Result} pairs. Nodes that miss the deadline are omitted. F must
-%% be an external fun, because copying and evaluating an interpreted fun takes longer than opening a connection.
+%% Calls a function for many nodes at once.
+%%
+%% Input:   Limit - the time for all calls together, in milliseconds
+%% Defines: CallForEach
+%% Cost:    Up to 64 processes at a time.
+
 Deadline = erlang:monotonic_time(millisecond) + Limit,
-Each = fun Each(_, []) -> [];
-           Each(F, Nodes) ->
-               {Some, Rest} = lists:split(min(64, length(Nodes)), Nodes),
-               Calls = [{Node, erpc:send_request(node(), erlang, apply, [F, [Node]])} || Node <- Some],
-               Left = fun() -> max(0, Deadline - erlang:monotonic_time(millisecond)) end,
-               [{Node, Result} || {Node, Call} <- Calls, Result <- [try erpc:receive_response(Call, Left()) catch _:_ -> late end], Result =/= late]
-                   ++ Each(F, Rest)
-       end,
+
+AwaitCall = fun({Node, Call}) ->
+    TimeLeft = max(0, Deadline - erlang:monotonic_time(millisecond)),
+    try
+        [{Node, erpc:receive_response(Call, TimeLeft)}]
+    catch
+        _:_ -> []
+    end
+end,
+
+%% Returns {Node, Function(Node)} pairs, and omits the nodes that miss the deadline. Function must
+%% be an external fun, because copying and evaluating an interpreted fun takes longer than opening a
+%% connection.
+CallForEach = fun
+    CallForEach(_, []) ->
+        [];
+    CallForEach(Function, Nodes) ->
+        {Batch, Rest} = lists:split(min(64, length(Nodes)), Nodes),
+        Calls = [{Node, erpc:send_request(node(), erlang, apply, [Function, [Node]])}
+                 || Node <- Batch],
+        lists:flatmap(AwaitCall, Calls) ++ CallForEach(Function, Rest)
+end,

@@ -1,9 +1,25 @@
-%% A node's time offset serves as its identity, because it differs between runs.
-[Node] = To,
-Connected = lists:member(Node, nodes()) orelse MayConnect andalso net_kernel:hidden_connect_node(Node) =:= true,
-Identity = case Connected of
-               true -> try erpc:call(Node, erlang, time_offset, [], Limit) catch _:_ -> 0 end;
-               false -> 0
-           end,
+%% Returns the identity of another node. Its time offset serves as that, because it differs between
+%% runs.
+%%
+%% Input:   To - a list of that one node
+%% Input:   MayConnect - whether to open a hidden connection if there is none
+%% Input:   Limit - the timeout for the call, in milliseconds
+%% Uses:    visit.erl - Leave
+%% Result:  A form.Answer, whose id is 0 if the node doesn't respond.
+%% Cost:    One remote call, and at most one short-lived connection.
+
+[Target] = To,
+
+IsConnected = case lists:member(Target, nodes()) of
+    true -> true;
+    false when MayConnect -> net_kernel:hidden_connect_node(Target) =:= true;
+    false -> false
+end,
+
+Identity = case IsConnected of
+    true -> try erpc:call(Target, erlang, time_offset, [], Limit) catch _:_ -> 0 end;
+    false -> 0
+end,
+
 Leave(To),
 #{id => Identity}.

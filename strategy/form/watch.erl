@@ -1,23 +1,59 @@
-%% Returns immediately if nodes() has changed since the last response. Otherwise, waits until a node connects or disconnects, or the requesting
-%% node goes down. In a large cluster more changes are likely to follow, so it waits briefly to batch them. Hidden connections, such as probes,
-%% don't count. monitor_node/2 would dial a disconnected node, so it is called only for a connected one.
+%% Reports this node's connections and settings. It returns immediately if nodes() has changed since
+%% the last response. Otherwise, it waits until a node connects or disconnects, or the Go node goes
+%% down. Hidden connections, such as probes, don't count.
+%%
+%% Input:   Self - the Go node
+%% Input:   Version - the version in the last response, or 0
+%% Input:   Limit - the longest wait, in milliseconds
+%% Uses:    kernel.erl - ConnectAll, Strict, TickTime
+%% Result:  A form.View.
+%% Cost:    One waiting process.
+
+VersionOf = fun(Nodes) -> erlang:phash2(lists:sort(Nodes), 1 bsl 32) + 1 end,
+
+%% Returns the nodeup or nodedown message that has ended the wait in a list, or else [].
+AwaitChange = fun() ->
+    case VersionOf(nodes()) of
+        Version -> receive {Event, Node} -> [{Event, Node}] after Limit -> [] end;
+        _ -> []
+    end
+end,
+
 net_kernel:monitor_nodes(true),
-IsAsked = lists:member(Self, nodes(connected)) andalso erlang:monitor_node(Self, true),
-First = case IsAsked andalso erlang:phash2(lists:sort(nodes()), 1 bsl 32) + 1 =:= Version of
-            true -> receive {Event, Peer} -> [{Event, Peer}] after Limit -> [] end;
-            false -> []
-        end,
-Version =:= 0 orelse timer:sleep(3 * length(nodes())),
-{messages, Later} = process_info(self(), messages),
-Nodes = lists:sort(nodes()),
-{Status, _} = init:get_status(),
-#{nodes => Nodes,
-  transient => lists:usort([Node || {nodeup, Node} <- First ++ Later]) -- Nodes,
-  version => erlang:phash2(Nodes, 1 bsl 32) + 1,
-  id => erlang:time_offset(),
-  stopping => Status =:= stopping,
-  connect_all => ConnectAll,
-  strict => Strict,
-  tick_time => case TickTime() of ignored -> 60000; Seconds -> Seconds * 1000 end,
-  release => list_to_integer(erlang:system_info(otp_release)),
-  cookie => erlang:phash2(erlang:get_cookie())}.
+
+%% monitor_node/2 would dial a disconnected node.
+FirstEvents = case lists:member(Self, nodes(connected)) of
+    true ->
+        erlang:monitor_node(Self, true),
+        AwaitChange();
+    false ->
+        []
+end,
+
+%% In a large cluster, more changes are likely to follow, so wait briefly to batch them.
+case Version of
+    0 -> ok;
+    _ -> timer:sleep(3 * length(nodes()))
+end,
+
+View = fun() ->
+    {messages, LaterEvents} = process_info(self(), messages),
+    Nodes = lists:sort(nodes()),
+    Joined = lists:usort([Node || {nodeup, Node} <- FirstEvents ++ LaterEvents]),
+    {Status, _} = init:get_status(),
+    TickSeconds = case TickTime() of
+        ignored -> 60;
+        Seconds -> Seconds
+    end,
+    #{nodes => Nodes,
+      transient => Joined -- Nodes,
+      version => VersionOf(Nodes),
+      id => erlang:time_offset(),
+      stopping => Status =:= stopping,
+      connect_all => ConnectAll,
+      strict => Strict,
+      tick_time => TickSeconds * 1000,
+      release => list_to_integer(erlang:system_info(otp_release)),
+      cookie => erlang:phash2(erlang:get_cookie())}
+end,
+View().

@@ -4,7 +4,6 @@ import (
 	"context"
 	"embed"
 	"errors"
-	"regexp"
 	"time"
 
 	"gonode/internal/inspect/health"
@@ -121,19 +120,12 @@ func (n *member) finish(j job, p *jobState, store func(*member), err error) {
 //go:embed *.erl
 var programs embed.FS
 
-// padding matches comments and indentation, which are removed so that nodes don't have to parse them.
-var padding = regexp.MustCompile(`(?m)^ *%%.*\n|^ +`)
-
-// program joins the Erlang files with the given names.
-func program(names ...string) (text []byte) {
-	for _, name := range names {
-		file, _ := programs.ReadFile(name + ".erl") // fails only for a wrong name, which tests would catch
-		text = append(text, padding.ReplaceAll(file, nil)...)
-	}
-	return text
+// program returns the Erlang program in the file name.erl.
+func program(name string) evaluate.Program {
+	return evaluate.Program{Files: programs, Name: name + ".erl"}
 }
 
 // evaluate runs a program on a node. wait is how long the program deliberately waits, and is added to the timeout.
-func (s *Survey) evaluate(ctx context.Context, name string, wait time.Duration, text []byte, variables map[string]any, result any) error {
-	return evaluate.Run(ctx, s.Caller(name, wait+queryTime), text, variables, result)
+func (s *Survey) evaluate(ctx context.Context, name string, wait time.Duration, p evaluate.Program, variables map[string]any, result any) error {
+	return p.Run(ctx, s.Caller(name, wait+queryTime), variables, result)
 }

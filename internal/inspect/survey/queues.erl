@@ -1,28 +1,67 @@
-%% Queues(Least, Count) returns the Count longest RabbitMQ queues that have at least Least messages.
+%% Finds the longest RabbitMQ queues.
+%%
+%% Uses:    tools.erl - Largest
+%% Defines: LongestQueues
+%% Cost:    A call reads a table with a row for each queue. If RabbitMQ collects no statistics, it
+%%          also lists the classic queues, and queries up to 50 of them.
 
-%% FromStatistics reads RabbitMQ's statistics tables. It skips streams, which retain their messages and are recognized by their readers.
+%% Both sources return rows of the form {Total, Id, Ready, Unacknowledged, Consumers}.
+
+%% Streams are skipped, because they retain their messages. They are recognized by their readers.
+AddConsumers = fun({Total, Id, Ready, Unacknowledged}) ->
+    [{Total, Id, Ready, Unacknowledged, proplists:get_value(consumers, Facts, 0)}
+     || {_, Facts, _} <- ets:lookup(queue_metrics, Id), not lists:keymember(readers, 1, Facts)]
+end,
+
 FromStatistics = fun(Least) ->
-                  Match = [{{'$1', '$2', '$3', '$4', '_'}, [{'>=', '$4', Least}], [{{'$4', '$1', '$2', '$3'}}]}],
-                  [{Total, Id, Ready, Unacknowledged, proplists:get_value(consumers, Facts, 0)}
-                   || ets:info(queue_coarse_metrics, size) =/= undefined,
-                      {Total, Id, Ready, Unacknowledged} <- Largest(ets:select(queue_coarse_metrics, Match), 100),
-                      {_, Facts, _} <- ets:lookup(queue_metrics, Id), not lists:keymember(readers, 1, Facts)]
-          end,
+    case ets:info(queue_coarse_metrics, size) of
+        undefined ->
+            [];
+        _ ->
+            %% The table has the columns Id, Ready, Unacknowledged, Total and Reductions.
+            Row = {'$1', '$2', '$3', '$4', '_'},
+            Spec = [{Row, [{'>=', '$4', Least}], [{{'$4', '$1', '$2', '$3'}}]}],
+            lists:flatmap(AddConsumers, Largest(ets:select(queue_coarse_metrics, Spec), 100))
+    end
+end,
 
-%% Without the management or Prometheus plugin, classic queues record no statistics. Querying a queue wakes it up, so FromProcesses only queries the
-%% queues with the most reductions.
+QueueReductions = fun(Queue) ->
+    case amqqueue:get_pid(Queue) of
+        Pid when node(Pid) =:= node() -> process_info(Pid, reductions);
+        _ -> undefined
+    end
+end,
+
+QueryQueue = fun(Queue, Least) ->
+    case rabbit_amqqueue:info(Queue, [messages_ready, messages_unacknowledged, consumers]) of
+        [{_, Ready}, {_, Unacknowledged}, {_, Consumers}]
+                when is_integer(Ready), Ready + Unacknowledged >= Least ->
+            [{Ready + Unacknowledged, amqqueue:get_name(Queue), Ready, Unacknowledged, Consumers}];
+        _ ->
+            []
+    end
+end,
+
+%% Querying a queue wakes it up, so only the queues with the most reductions are queried.
 FromProcesses = fun(Least) ->
-                Work = [{Reductions, Q} || Q <- rabbit_amqqueue:list_by_type(rabbit_classic_queue), Pid <- [amqqueue:get_pid(Q)], node(Pid) =:= node(),
-                                           {_, Reductions} <- [process_info(Pid, reductions)]],
-                [{Ready + Unacknowledged, amqqueue:get_name(Q), Ready, Unacknowledged, Consumers}
-                 || {_, Q} <- Largest(Work, 50),
-                    [{_, Ready}, {_, Unacknowledged}, {_, Consumers}] <- [rabbit_amqqueue:info(Q, [messages_ready, messages_unacknowledged, consumers])],
-                    is_integer(Ready), Ready + Unacknowledged >= Least]
-        end,
+    Queues = rabbit_amqqueue:list_by_type(rabbit_classic_queue),
+    Infos = lists:zip(lists:map(QueueReductions, Queues), Queues),
+    Busiest = Largest([{Reductions, Queue} || {{_, Reductions}, Queue} <- Infos], 50),
+    lists:append([QueryQueue(Queue, Least) || {_, Queue} <- Busiest])
+end,
 
-Queues = fun(Least, Count) ->
-                 Classic = case application:get_env(rabbit, collect_statistics) of {ok, none} -> FromProcesses(Least); _ -> [] end,
-                 All = lists:ukeysort(2, Classic ++ FromStatistics(Least)),
-                 [#{name => Queue, host => Host, ready => Ready, unacknowledged => Unacknowledged, consumers => Consumers}
-                  || {_, {resource, Host, queue, Queue}, Ready, Unacknowledged, Consumers} <- Largest(All, Count)]
-         end,
+%% Returns the Count longest queues that have at least Least messages. Without the management or
+%% Prometheus plugin, classic queues record no statistics.
+LongestQueues = fun(Least, Count) ->
+    Classic = case application:get_env(rabbit, collect_statistics) of
+        {ok, none} -> FromProcesses(Least);
+        _ -> []
+    end,
+    Rows = Largest(lists:ukeysort(2, Classic ++ FromStatistics(Least)), Count),
+    [#{name => Queue,
+       host => Host,
+       ready => Ready,
+       unacknowledged => Unacknowledged,
+       consumers => Consumers}
+     || {_, {resource, Host, queue, Queue}, Ready, Unacknowledged, Consumers} <- Rows]
+end,

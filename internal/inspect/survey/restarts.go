@@ -37,7 +37,7 @@ func restartsJob() job {
 			}
 			begin := time.Now()
 			var counted []health.Restarts
-			err := s.evaluate(ctx, n.Name, countTime, program("tools", "reasons", "runin", "supervisors", "restarts"), variables, &counted)
+			err := s.evaluate(ctx, n.Name, countTime, program("restarts"), variables, &counted)
 			return func(n *member) {
 				n.hasCounted = true
 				n.AddRestarts(counted, begin, time.Now())

@@ -1,9 +1,28 @@
-%% RunIn calls Read(State) in an OTP process, and returns {ok, Result} or timeout. sys:get_state/1 would copy the state, and the copy would lose its
-%% sharing. The state doesn't change, and the reply that contains it is addressed to a process that has exited, so it is never copied.
-{Nobody, NobodyRef} = spawn_monitor(erlang, self, []),
-receive {'DOWN', NobodyRef, _, _, _} -> ok end,
+%% Reads the state of an OTP process inside that process. sys:get_state/1 would copy the state, and
+%% the copy would lose its sharing.
+%%
+%% Defines: RunIn, Nobody
+%% Cost:    A call sends one system message, and the process then runs the given function.
+
+%% Nobody is a process that has exited, so a message to it is never copied.
+{Nobody, NobodyMonitor} = spawn_monitor(erlang, self, []),
+receive
+    {'DOWN', NobodyMonitor, _, _, _} -> ok
+end,
+
+%% Calls Read(State) in Pid, and returns {ok, Result} or timeout. The state doesn't change. The
+%% reply to replace_state contains it, and is therefore addressed to Nobody.
 RunIn = fun(Pid, Read, Timeout) ->
-                {Caller, Ref} = {self(), make_ref()},
-                Pid ! {system, {Nobody, Ref}, {replace_state, fun(State) -> catch Caller ! {Ref, Read(State)}, State end}},
-                receive {Ref, Result} -> {ok, Result} after Timeout -> timeout end
-        end,
+    Caller = self(),
+    Ref = make_ref(),
+    SendResult = fun(State) ->
+        try Caller ! {Ref, Read(State)} catch _:_ -> ok end,
+        State
+    end,
+    Pid ! {system, {Nobody, Ref}, {replace_state, SendResult}},
+    receive
+        {Ref, Result} -> {ok, Result}
+    after Timeout ->
+        timeout
+    end
+end,

@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"ergo.services/ergo/gen"
 
 	"gonode/internal/inspect/health"
-	"gonode/internal/otp/evaluate"
 )
 
 const scanInterval = 50 * time.Second
@@ -30,9 +28,8 @@ func scanJob() job {
 			return min(scanInterval, max(pulseInterval, n.Age()/2)), false
 		},
 		run: func(ctx context.Context, s *Survey, n member) (func(*member), error) {
-			text := slices.Concat(evaluate.KernelProgram, program("tools", "reasons", "runin", "servers", "queues", "supervisors", "scan"))
 			var found scanResult
-			err := s.evaluate(ctx, n.Name, 0, text, map[string]any{"Long": health.LongQueue}, &found)
+			err := s.evaluate(ctx, n.Name, 0, program("scan"), map[string]any{"Long": health.LongQueue}, &found)
 			return found.store, err
 		},
 	}

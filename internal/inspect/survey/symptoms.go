@@ -47,7 +47,7 @@ func sampleJob() job {
 			}
 			found.At = time.Now()
 			variables := map[string]any{
-				"Most": maxScanned, "Cap": health.MaxSampled, "Hold": health.Hold.Milliseconds(), "Rest": program("tools", "waiting"),
+				"Most": maxScanned, "Cap": health.MaxSampled, "Hold": health.Hold.Milliseconds(), "Rest": program("waiting"),
 			}
 			err := s.evaluate(ctx, n.Name, health.Hold, program("sample"), variables, &found)
 			return func(n *member) {
@@ -109,9 +109,9 @@ func watchJob() job {
 				Skipped string
 			}
 			begin := time.Now()
-			err := s.evaluate(ctx, n.Name, window*time.Duration(windows), program("trace", "watch"), map[string]any{
+			err := s.evaluate(ctx, n.Name, window*time.Duration(windows), program("watch"), map[string]any{
 				"Trace": !s.cfg.NoTrace, "Window": window.Milliseconds(), "Windows": windows, "Most": health.MaxErrors, "Masters": n.masters,
-				"IsUrgent": isFirst, "Rest": program("tools", "reasons", "errors"),
+				"IsUrgent": isFirst, "Rest": program("errors"),
 			}, &found)
 			return func(n *member) {
 				switch found.Outcome {

@@ -32,7 +32,7 @@ type Sample struct {
 // support sampling.
 func (s Sample) Take(ctx context.Context, call evaluate.Call, result any) error {
 	wait := s.Duration.Milliseconds()
-	err := evaluate.Run(ctx, call, program("tools", "top"), map[string]any{"Order": s.Order, "Lines": s.Lines, "Wait": wait}, result)
+	err := program("top").Run(ctx, call, map[string]any{"Order": s.Order, "Lines": s.Lines, "Wait": wait}, result)
 	if errors.Is(err, node.ErrUndef) {
 		return call(ctx, contract.Module, contract.TopFunc, result, s.Order, s.Lines, wait)
 	}
@@ -105,7 +105,7 @@ func (s *Survey) queryInside(ctx context.Context, name string, isErlang bool) (f
 	defer cancel()
 	call := s.Caller(name, queryTime)
 	if isErlang {
-		if err := evaluate.Run(ctx, call, program("tools", "queues", "tables"), map[string]any{"Lines": topLines}, &found); err != nil {
+		if err := program("tables").Run(ctx, call, map[string]any{"Lines": topLines}, &found); err != nil {
 			return found, fmt.Errorf("read the tables: %w", err)
 		}
 	}

@@ -1,51 +1,101 @@
-%% StartTrace returns a trace session that sends {Time, Reporter, Pid, Reason, Stack} for each logged error. The session is independent of all
+%% Traces the errors that a node logs, from OTP 27 on. For each error, the session sends a trace
+%% message that contains {Time, Reporter, Pid, Outline, Stack}. The session is independent of all
 %% other tracing, and ends with this process.
 %%
-%% An event may contain the whole state of a process, and a copy would lose its sharing. So the trace messages have no arguments, and a match
-%% specification selects a few atoms from the event. An expression that fails there returns 'EXIT'.
-StartTrace = fun() ->
-    %% Atoms sort between numbers and references, so AtomOf keeps an atom, and replaces any other term with '' or a reference.
-    Ref = make_ref(),
-    AtomOf = fun(Term) -> {max, '', {min, Term, Ref}} end,
-    Outline = fun Of(Term, Depth) ->
-                      {{AtomOf(Term), {is_tuple, Term}, {size, Term}, [Of({element, I, Term}, Depth - 1) || Depth > 0, I <- [1, 2, 3]],
-                        [AtomOf({map_get, Key, Term}) || Key <- ['__struct__', reason, term, key]]}}
-              end,
+%% A log event may contain the whole state of a process, and a copy would lose its sharing. So the
+%% trace messages have no arguments, and a match specification selects a few atoms from the event.
+%%
+%% Uses:    outline.erl - AnyRef, Outline, FrameOf, FramesOf
+%% Defines: StartTrace
+%% Cost:    Starting a session takes some milliseconds. Then every log event passes through a match
+%%          specification, and a process that has logged an error has the call trace flag.
+%%
+%% The match specifications have these variables:
+%%
+%%   '$1' the reason    '$2' the stack    '$3' the pid    '$4' the level    '$5' the time
 
-    %% The third element of a frame is either an arity or a list of arguments.
-    Frame = fun(Term) -> {{AtomOf({element, 1, Term}), AtomOf({element, 2, Term}), {min, {element, 3, Term}, {length, {element, 3, Term}}}, []}} end,
-    Stack = element(1, lists:mapfoldl(fun(_, Tail) -> {Frame({hd, Tail}), {tl, Tail}} end, '$2', lists:seq(1, 8))),
-    Reason = Outline('$1', 2),
+%%% The kinds of event. Each is {MessagePattern, MetadataPattern, Reporter, Pid, Details}, where
+%%% Details is {Guards, Outline, Stack}. The first kind that matches applies.
 
-    %% Each row has the patterns for the message and the metadata, the reporter, the pid, the reason and the stack.
-    ProcLib = fun(Position) -> {report, #{label => {proc_lib, crash}, report => [lists:duplicate(Position - 1, '_') ++ [{error_info, {'_', '$1', '$2'}} | '_'] | '_']}} end,
+CrashKinds = fun(WithStack) ->
+    %% error_info is the fifth or the fourth item of a proc_lib report.
+    ErrorInfo = [{error_info, {'_', '$1', '$2'}} | '_'],
+    Fifth = #{label => {proc_lib, crash}, report => [['_', '_', '_', '_' | ErrorInfo] | '_']},
+    Fourth = #{label => {proc_lib, crash}, report => [['_', '_', '_' | ErrorInfo] | '_']},
     Emulator = #{error_logger => #{emulator => true}},
-    Crashes = [{ProcLib(Position), #{}, proc_lib, {self}, Reason, Stack} || Position <- [5, 4]]
-        ++ [{{'_', ['$3', '_', {'$1', '$2'}]}, Emulator, other, '$3', Reason, Stack}],
-    Others = [{{report, #{label => {supervisor, '_'}, report => ['_', '_', {reason, '$1'}, {offender, [{pid, '$3'} | '_']} | '_']}}, #{}, supervisor, '$3', Reason, []},
-              {'_', #{crash_reason => {'$1', '$2'}}, other, {self}, Reason, Stack},
-              {{report, #{reason => {'_', '$1', '$2'}}}, #{}, other, {self}, Reason, Stack},
-              {{report, #{reason => {'$1', '$2'}}}, #{}, other, {self}, Reason, Stack},
-              {{report, #{reason => '$1'}}, #{}, other, {self}, Reason, []},
-              {'_', #{mfa => '$1'}, other, {self}, none, [Frame('$1')]},
-              {'_', #{}, other, {self}, none, []}],
-    IsError = {is_map_key, '$4', {const, #{error => true, critical => true, alert => true, emergency => true}}},
+    [
+        {{report, Fifth}, #{}, proc_lib, {self}, WithStack},
+        {{report, Fourth}, #{}, proc_lib, {self}, WithStack},
+        {{'_', ['$3', '_', {'$1', '$2'}]}, Emulator, other, '$3', WithStack}
+    ]
+end,
+
+OtherKinds = fun(WithStack, WithoutStack) ->
+    Items = ['_', '_', {reason, '$1'}, {offender, [{pid, '$3'} | '_']} | '_'],
+    Supervisor = #{label => {supervisor, '_'}, report => Items},
+    [
+        {{report, Supervisor}, #{}, supervisor, '$3', WithoutStack},
+        {'_', #{crash_reason => {'$1', '$2'}}, other, {self}, WithStack},
+        {{report, #{reason => {'_', '$1', '$2'}}}, #{}, other, {self}, WithStack},
+        {{report, #{reason => {'$1', '$2'}}}, #{}, other, {self}, WithStack},
+        {{report, #{reason => '$1'}}, #{}, other, {self}, WithoutStack},
+        %% Without a reason, the function that has logged the error stands in for the stack.
+        {'_', #{mfa => '$1'}, other, {self}, {[], none, [FrameOf('$1')]}},
+        {'_', #{}, other, {self}, {[], none, []}}
+    ]
+end,
+
+%%% The session
+
+IsErrorLevel = fun() ->
+    Levels = #{error => true, critical => true, alert => true, emergency => true},
+    {is_map_key, '$4', {const, Levels}}
+end,
+
+%% Returns the clause for a kind of event. Before and After are the patterns for the arguments
+%% around the event.
+Clause = fun({Message, Meta, Reporter, Pid, {Guards, Reason, Stack}}, Before, After) ->
+    Event = #{level => '$4', msg => Message, meta => Meta#{time => '$5'}},
+    Selected = {{{min, '$5', AnyRef}, Reporter, {min, Pid, {{}}}, Reason, Stack}},
+    {Before ++ [Event | After], [IsErrorLevel() | Guards], [{message, Selected}]}
+end,
+
+%% Setting trace flags on 100,000 processes would pause the node for 40 milliseconds, so a process
+%% sets its own when it logs an error.
+TraceProcessesThatLog = fun(Session) ->
+    SetFlags = [{trace, [], [call, arity]}, {message, false}],
+    Spec = [{[#{level => '$4'}, '_', '_'], [IsErrorLevel()], SetFlags}],
+    1 = trace:function(Session, {logger_backend, log_allowed, 3}, Spec, [meta])
+end,
+
+%% Crashes are counted before the filters, because Elixir drops their reports by default.
+TraceCrashes = fun(Session, Kinds) ->
+    Spec = [Clause(Kind, [primary], ['_', '_']) || Kind <- Kinds],
+    1 = trace:function(Session, {logger_backend, apply_filters, 4}, Spec, [local])
+end,
+
+%% Other errors only count if they reach a handler, or pass the primary filters of a node that has
+%% no handler. That includes supervisor reports, because a child may have been killed on purpose.
+HandlerFunctions = fun() ->
+    case [{Module, log, 2} || #{module := Module} <- logger:get_handler_config()] of
+        [] -> [{logger_backend, call_handlers, 3}];
+        Functions -> lists:usort(Functions)
+    end
+end,
+
+TraceHandler = fun(Session, {_, _, Arity} = Function, Kinds) ->
+    Spec = [Clause(Kind, [], lists:duplicate(Arity - 1, '_')) || Kind <- Kinds],
+    trace:function(Session, Function, Spec, [local])
+end,
+
+StartTrace = fun() ->
+    Reason = Outline('$1', 2),
     IsStack = {'orelse', {'=:=', '$2', []}, {'=:=', {size, {hd, '$2'}}, 4}},
-    Clauses = fun(Rows, Arguments) ->
-                      [{Arguments(#{level => '$4', msg => Message, meta => Meta#{time => '$5'}}), [IsError | [IsStack || Frames =:= Stack]],
-                        [{message, {{{min, '$5', Ref}, Reporter, {min, Pid, {{}}}, Why, Frames}}}]}
-                       || {Message, Meta, Reporter, Pid, Why, Frames} <- Rows]
-              end,
-
-    %% Setting trace flags on 100,000 processes would pause the node for 40 milliseconds, so a process sets its own when it logs an error.
-    New = trace:session_create(gonode, self(), []),
-    1 = trace:function(New, {logger_backend, log_allowed, 3}, [{[#{level => '$4'}, '_', '_'], [IsError], [{trace, [], [call, arity]}, {message, false}]}], [meta]),
-
-    %% Crashes are counted before the filters, because Elixir drops their reports by default. Other errors only count if they reach a handler,
-    %% or pass the primary filters of a node that has no handler. That includes supervisor reports, because a child may have been killed on purpose.
-    1 = trace:function(New, {logger_backend, apply_filters, 4}, Clauses(Crashes, fun(Event) -> [primary, Event, '_', '_'] end), [local]),
-    Handlers = lists:usort([{Module, log, 2} || #{module := Module} <- logger:get_handler_config()]),
-    [trace:function(New, Function, Clauses(Others, fun(Event) -> [Event | lists:duplicate(Arity - 1, '_')] end), [local])
-     || {_, _, Arity} = Function <- Handlers ++ [{logger_backend, call_handlers, 3} || Handlers =:= []]],
-    New
+    WithStack = {[IsStack], Reason, FramesOf('$2', 8)},
+    Others = OtherKinds(WithStack, {[], Reason, []}),
+    Session = trace:session_create(gonode, self(), []),
+    TraceProcessesThatLog(Session),
+    TraceCrashes(Session, CrashKinds(WithStack)),
+    [TraceHandler(Session, Function, Others) || Function <- HandlerFunctions()],
+    Session
 end,

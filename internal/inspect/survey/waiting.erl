@@ -1,98 +1,107 @@
-%% sample.erl evaluates this program if the node isn't idle. It describes the longest mailboxes, and the places where processes keep waiting for Hold
-%% milliseconds.
-Info = fun(Pid, Item, Default) -> case process_info(Pid, Item) of {_, Value} -> Value; _ -> Default end end,
+%% Describes the longest mailboxes, the connections that block their senders, and the places where
+%% processes keep waiting. sample.erl evaluates this program if the node isn't idle.
+%%
+%% Input:   Sampled - the processes that were sampled
+%% Input:   IsComplete - whether those were all processes
+%% Input:   Lengths - {Messages, Pid} for each process that has messages
+%% Input:   Suspended - the suspended processes
+%% Input:   Candidates - the functions in which to look for groups
+%% Input:   Hold - how long a process must keep waiting, in milliseconds
+%% Uses:    tools.erl - Name, Label, Frames, OwnFrames, Place, InfoOfEach, Select, Largest
+%% Uses:    calls.erl - IsProcess, Chain
+%% Uses:    groups.erl - FindGroups, Recheck
+%% Result:  A health.Sample, and whether it is complete.
+%% Cost:    That of groups.erl, a chain for each of ten mailboxes and each target, and up to 1,000
+%%          stacks of new processes. It sleeps for Hold if it finds a group or a suspended process.
 
-%% Awaited returns the processes that Pid may be calling, since a caller monitors its callee. Idle servers are the least likely, so they come last.
-Awaited = fun(Pid) ->
-                  Targets = [case To of
-                                 {Registered, On} when On =:= node() -> whereis(Registered);
-                                 {Registered, On} -> <<(Name(Registered))/binary, " on ", (Name(On))/binary>>;
-                                 _ when node(To) =:= node() -> To;
-                                 _ -> <<"a process on ", (Name(node(To)))/binary>>
-                             end || {process, To} <- lists:sublist(Info(Pid, monitors, []), 20), not is_reference(To)],
-                  Idle = [To || To <- Targets, is_pid(To), {M, _, _} <- [Info(To, current_function, [])], M =:= gen_server orelse M =:= gen_statem],
-                  [To || To <- (Targets -- Idle) ++ Idle, is_pid(To) or is_binary(To)]
-          end,
+DescribeMailbox = fun({Messages, Pid}) ->
+    [Process | Calls] = Chain(Pid, []),
+    Process#{messages => Messages, calls => Calls}
+end,
 
-%% Chain describes a process, the process that it is calling, and so on.
-Chain = fun Next(Remote, _) when is_binary(Remote) -> [#{name => Remote}];
-            Next(Pid, Known) ->
-                Stack = Info(Pid, current_stacktrace, []),
-                Calls = lists:keymember(do_call, 2, Stack) andalso length(Known) < 8 andalso not lists:member(Pid, Known),
-                [#{name => Label(Pid), waits => Info(Pid, status, exiting) =:= waiting, stack => Frames(Stack), reductions => Info(Pid, reductions, 0)}
-                 | case Calls andalso Awaited(Pid) of [Called | _] -> Next(Called, [Pid | Known]); _ -> [] end]
-        end,
-Mailboxes = [Process#{messages => Messages, calls => Calls}
-             || {Messages, Pid} <- Largest(Lengths, 10), [Process | Calls] <- [Chain(Pid, [])]],
+%%% Groups
 
-%% Shares samples up to 16 members of a group, and returns each target that they are waiting for with its fraction of the sample. A target is a
-%% process or the address of a server. In a large group, it only counts if several members share it, which excludes this node's own clients.
-Peers = fun(Pid) -> [{peer, iolist_to_binary([inet:ntoa(IP), $:, integer_to_list(Number)])}
-                     || is_pid(Pid), Port <- lists:sublist(Info(Pid, links, []), 20), is_port(Port), erlang:port_info(Port, name) =:= {name, "tcp_inet"},
-                        {ok, {IP, Number}} <- [prim_inet:peername(Port)], is_tuple(IP)]
-        end,
-Shares = fun(Module, Members) ->
-                 Probes = min(16, length(Members)),
-                 Targets = [case Module of
-                                prim_inet -> lists:usort(Peers(Pid));
-                                gen -> Called = Awaited(Pid), Called ++ lists:usort(lists:flatmap(Peers, lists:sublist(Called, 1)));
-                                _ when Module =:= timer; Module =:= 'Elixir.Process' -> [];
-                                _ -> Awaited(Pid)
-                            end || I <- lists:seq(0, Probes - 1), Pid <- [lists:nth(1 + I * length(Members) div Probes, Members)]],
-                 Common = lists:append(Targets) -- [To || Probes >= 5, To <- lists:usort(lists:append(Targets))],
-                 Chosen = [hd([To || To <- Its, lists:member(To, Common)] ++ [none]) || Its <- Targets],
-                 [{To, length([same || Other <- Chosen, Other =:= To]) / Probes} || To <- lists:usort(Chosen)]
-         end,
+IsQueue = fun(#{count := Count, target := Target}) -> Count > 1 andalso IsProcess(Target) end,
 
-%% A process that waits in its outermost function, such as the loop of a server, is idle. So is an acceptor.
-IsIdle = fun([{M, _, _, _} | _]) when M =:= prim_inet; M =:= prim_file -> false;
-            (Stack) -> lists:keymember(accept, 2, Stack) orelse length([F || {M, F, _, _} <- Stack, M =/= proc_lib, F =/= execute_call]) < 2
-         end,
+%% Returns the stacks of the processes that have started since the sample, which show whether new
+%% callers are joining a queue.
+NewStacks = fun(Parts) ->
+    case IsComplete andalso lists:any(IsQueue, Parts) of
+        true -> InfoOfEach(lists:sublist(processes() -- Sampled, 1000), current_stacktrace);
+        false -> []
+    end
+end,
 
-%% Pick returns at most Cap processes. Half of them are the newest, among which a new problem shows first. The others are spread evenly, because
-%% the newest callers are the last to leave a queue.
-Pick = fun(All) when length(All) =< Cap -> lists:reverse(All);
-          (All) ->
-               Half = Cap div 2,
-               {Older, Newest} = lists:split(length(All) - Half, All),
-               Tuple = list_to_tuple(Older),
-               lists:reverse(Newest, [element(1 + I * tuple_size(Tuple) div Half, Tuple) || I <- lists:seq(0, Half - 1)])
-       end,
-Groups = [{Stack, Shares(element(1, hd(Stack)), Members), Each(Members, reductions), Unseen}
-          || {_, Stack, Members, Unseen} <- Largest([{length(Members), Stack, Members, Unseen}
-                                                     || Function <- Candidates, All <- [proplists:get_all_values(Function, Waiting)],
-                                                        Unseen <- [max(0, length(All) - Cap)], Stacks <- [Each(Pick(All), current_stacktrace)],
-                                                        {_, Stack} = Key <- lists:sublist(maps:keys(maps:from_list(Stacks)), 100), not IsIdle(Stack),
-                                                        Members <- [proplists:get_all_values(Key, Stacks)]], 30)],
-Groups ++ Suspended =/= [] andalso receive after Hold -> ok end,
+%% Returns true if the code that has decided to wait belongs to OTP or Elixir.
+IsInLibrary = fun
+    IsInLibrary([{timer, sleep, _, _} | Callers]) -> IsInLibrary(Callers);
+    IsInLibrary([{'Elixir.Process', sleep, _, _} | Callers]) -> IsInLibrary(Callers);
+    IsInLibrary([{erl_eval, _, _, _} | _]) -> false;
+    IsInLibrary(Stack) -> OwnFrames(lists:sublist(Stack, 1)) =:= []
+end,
 
-%% A process counts as still waiting if it has hardly run. It may have used a few reductions, because each query about it costs one, and a slow disk
-%% still completes an occasional operation.
-Stays = [{Stack, length(Before), Stayed, To, Share, Unseen}
-         || {[{Module, _, _, _} | _] = Stack, Targets, Before, Unseen} <- Groups,
-            Stayed <- [Select(lists:zip(Before, Each(element(2, lists:unzip(Before)), reductions)), {{{'_', '$1'}, '$3'}, {{'_', '$2'}, '_'}},
-                              [{'=<', {'-', '$2', '$1'}, case Module of prim_file -> 100; _ -> 15 end}], '$3')],
-            Stayed =/= [] orelse length(Before) >= 5, {To, Share} <- Targets],
-New = case IsComplete andalso [queued || {_, Count, _, To, _, _} <- Stays, Count > 1, is_pid(To) or is_binary(To)] of
-          [_ | _] -> Each(lists:sublist(processes() -- Pids, 1000), current_stacktrace);
-          _ -> []
-      end,
+DescribeTarget = fun
+    (none) -> #{};
+    ({peer, Address}) -> #{peer => Address};
+    (Process) -> #{calls => Chain(Process, [])}
+end,
 
-%% IsLibrary returns true if the process is waiting in code of OTP or Elixir, and not in the application's code.
-IsLibrary = fun(Stack) ->
-                    Decides = lists:sublist([Frame || {M, F, _, _} = Frame <- Stack, F =/= sleep orelse (M =/= timer andalso M =/= 'Elixir.Process')], 1),
-                    Own(Decides) =:= [] andalso not lists:keymember(erl_eval, 1, Decides)
-            end,
+LabelOfFirst = fun
+    ([Pid | _]) -> Label(Pid);
+    ([]) -> <<>>
+end,
 
-%% A send with nosuspend fails if the connection's buffer is full, for any transport. Otherwise the peer drops the message, because the name isn't
-%% registered.
-Senders = length(Select(Each(Suspended, status), {{'_', suspended}, '_'}, [], true)),
-#{complete => IsComplete,
-  mailboxes => Mailboxes,
-  links => [#{node => Name(Node), waiting => Senders}
-            || Senders > 0, Node <- nodes(connected), erlang:send({gonode_nobody, Node}, probe, [nosuspend, noconnect]) =:= nosuspend],
-  groups => [maps:merge(#{count => round(Share * Count), stayed => round(Share * length(Stayed)), unseen => Unseen, stack => Frames(Stack),
-                          name => case Stayed of [Pid | _] -> Label(Pid); [] -> <<>> end, library => IsLibrary(Stack),
-                          new => round(Share * length(proplists:get_all_values({current_stacktrace, Stack}, New))), place => Place(Stack)},
-                        case To of none -> #{}; {peer, Address} -> #{peer => Address}; _ -> #{calls => Chain(To, [])} end)
-             || {Stack, Count, Stayed, To, Share, Unseen} <- Stays]}.
+DescribePart = fun(#{stack := Stack, stayed := Stayed, share := Share} = Part, New) ->
+    Joined = proplists:get_all_values({current_stacktrace, Stack}, New),
+    Description = #{
+        count => round(Share * map_get(count, Part)),
+        stayed => round(Share * length(Stayed)),
+        new => round(Share * length(Joined)),
+        unseen => map_get(unseen, Part),
+        name => LabelOfFirst(Stayed),
+        stack => Frames(Stack),
+        place => Place(Stack),
+        library => IsInLibrary(Stack)
+    },
+    maps:merge(Description, DescribeTarget(map_get(target, Part)))
+end,
+
+%%% Connections
+
+%% A send with nosuspend fails if the connection's buffer is full, for any transport. Otherwise the
+%% peer drops the message, because the name isn't registered.
+IsBlocked = fun(Node) ->
+    erlang:send({gonode_nobody, Node}, probe, [nosuspend, noconnect]) =:= nosuspend
+end,
+
+BlockedLinks = fun() ->
+    StillSuspended = Select(InfoOfEach(Suspended, status), {{'_', suspended}, '$1'}, [], '$1'),
+    case length(StillSuspended) of
+        0 ->
+            [];
+        Senders ->
+            Blocked = lists:filter(IsBlocked, nodes(connected)),
+            [#{node => Name(Node), waiting => Senders} || Node <- Blocked]
+    end
+end,
+
+%%% The sample
+
+%% timer:sleep/1 would make this process look like a waiting one to other Go nodes.
+Pause = fun
+    ([], []) -> ok;
+    (_, _) -> receive after Hold -> ok end
+end,
+
+Main = fun() ->
+    Mailboxes = lists:map(DescribeMailbox, Largest(Lengths, 10)),
+    Groups = FindGroups(Candidates),
+    Pause(Groups, Suspended),
+    Parts = lists:flatmap(Recheck, Groups),
+    New = NewStacks(Parts),
+    #{complete => IsComplete,
+      mailboxes => Mailboxes,
+      links => BlockedLinks(),
+      groups => [DescribePart(Part, New) || Part <- Parts]}
+end,
+Main().

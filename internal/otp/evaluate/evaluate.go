@@ -1,11 +1,28 @@
 // Package evaluate runs short Erlang programs on Erlang nodes without loading code there. The node parses the program
 // and evaluates it with erl_eval, which is part of stdlib and therefore of every release. The whole program runs
 // remotely, so it can clean up even if the Go node has disconnected.
+//
+// # Programs
+//
+// A program is an .erl file with a sequence of expressions. It can use files of helpers, which end with a comma instead of
+// a period. Each file starts with a comment that has these entries, where they apply:
+//
+//	%% Input:   Limit - a variable that the caller supplies, and its meaning
+//	%% Uses:    reach.erl - Find, Reach
+//	%% Defines: the variables that other files may use
+//	%% Result:  what the program returns
+//	%% Cost:    what it costs the node
+//
+// The node evaluates each used file once, before the files that use it. A file sees only the variables in its Input and
+// Uses entries. TestEmbeddedProgramsMatchTheirHeaders checks that with erl_lint.
+//
+// The interpreter's time for an expression grows with the square of the number of variables in scope. So files are short,
+// and longer programs do their work in funs, which keep only the variables that they use.
 package evaluate
 
 import (
 	"context"
-	_ "embed" // for the embedded Erlang programs
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -19,25 +36,53 @@ import (
 // Call calls a function on a node and stores what it returns in result.
 type Call func(ctx context.Context, module, function string, result any, args ...any) error
 
-// Run evaluates a program and stores its value in result. The program can use the given variables.
-func Run(ctx context.Context, call Call, program []byte, variables map[string]any, result any) error {
+// Run evaluates the program and stores its value in result. The variables must be exactly the inputs that the program's
+// files declare. If a variable is itself a Program, it can be passed to the function Evaluate of evaluate.erl.
+func (p Program) Run(ctx context.Context, call Call, variables map[string]any, result any) error {
 	expression, err := parsed()
 	if err != nil {
 		return err
 	}
-	arguments := etf.List{}
-	for _, name := range slices.Sorted(maps.Keys(variables)) { // erl_eval requires sorted bindings
-		arguments = append(arguments, etf.Tuple{gen.Atom(name), variables[name]})
+	linked, err := p.link()
+	if err != nil {
+		return err
+	}
+	if supplied := slices.Sorted(maps.Keys(variables)); !slices.Equal(supplied, linked.inputs) {
+		return fmt.Errorf("%s has the inputs %v, but got %v", p.Name, linked.inputs, supplied)
+	}
+	inputs, err := encodeInputs(variables)
+	if err != nil {
+		return err
+	}
+	arguments := etf.List{ // erl_eval requires sorted bindings
+		etf.Tuple{gen.Atom("Inputs"), inputs},
+		etf.Tuple{gen.Atom("Program"), linked.files},
 	}
 	bindings := etf.List{
 		etf.Tuple{gen.Atom("Arguments"), arguments},
-		etf.Tuple{gen.Atom("Program"), program},
+		etf.Tuple{gen.Atom("Program"), compact(evaluator)},
 	}
 	none := gen.Atom("none")
 	return call(ctx, "erl_eval", "expr", result, expression, bindings, none, none, gen.Atom("value"))
 }
 
-// parsed returns the syntax tree of an Erlang expression that parses and evaluates a program, so that Run needs only one
+// encodeInputs returns the variables in the form that evaluate.erl expects.
+func encodeInputs(variables map[string]any) (map[gen.Atom]any, error) {
+	inputs := make(map[gen.Atom]any, len(variables))
+	for name, value := range variables {
+		if program, ok := value.(Program); ok {
+			linked, err := program.link()
+			if err != nil {
+				return nil, err
+			}
+			value = linked.files
+		}
+		inputs[gen.Atom(name)] = value
+	}
+	return inputs, nil
+}
+
+// parsed returns the syntax tree of an Erlang expression that parses and evaluates evaluate.erl, so that Run needs only one
 // RPC. The expression calls erl_eval:exprs/3, because exprs/2 checks the program first, which takes longer than running
 // it.
 var parsed = sync.OnceValues(func() (any, error) {
@@ -55,16 +100,6 @@ var parsed = sync.OnceValues(func() (any, error) {
 				{call, 1, {remote, 1, {atom, 1, erl_eval}, {atom, 1, exprs}},
 					[{var, 1, 'Forms'}, {var, 1, 'Arguments'}, {atom, 1, none}]}]}]}`)
 })
-
-// KernelProgram binds the variables ConnectAll, Strict and TickTime to the kernel's settings. Prepend it to a program.
-//
-//go:embed kernel.erl
-var KernelProgram []byte
-
-// ReachProgram defines the function Reach. Prepend it to a program.
-//
-//go:embed reach.erl
-var ReachProgram []byte
 
 // Failure describes why a node can't reach the port of another node. It is zero if the port is reachable.
 type Failure struct {
@@ -85,13 +120,8 @@ const (
 // Reach uses call to make a remote node check whether it can reach the given node's distribution port. Resolving the address
 // may take up to Erlang's connection timeout, and each further step may take up to limit.
 func Reach(ctx context.Context, call Call, node string, limit time.Duration) (Failure, error) {
-	program := slices.Concat(ReachProgram, []byte(`
-		case Reach(Node, [Limit]) of
-			ok -> #{};
-			{Step, Reason} -> #{step => Step, reason => Reason}
-		end.`))
-	variables := map[string]any{"Node": gen.Atom(node), "Limit": limit.Milliseconds()}
+	variables := map[string]any{"Target": gen.Atom(node), "Limit": limit.Milliseconds()}
 	var failure Failure
-	err := Run(ctx, call, program, variables, &failure)
+	err := Program{Files: shared, Name: "failure.erl"}.Run(ctx, call, variables, &failure)
 	return failure, err
 }

@@ -1,0 +1,64 @@
+%% Follows the calls that a process is waiting in.
+%%
+%% Uses:    tools.erl - Name, Label, Frames
+%% Defines: Info, IsProcess, Callees, Chain
+%% Cost:    Chain reads the stacks of up to nine processes, and looks at up to 20 monitors of each.
+
+Info = fun(Pid, Item, Default) ->
+    case process_info(Pid, Item) of
+        {_, Value} -> Value;
+        _ -> Default
+    end
+end,
+
+%% Returns a monitored process as a pid if it is local, or else as a description.
+Locate = fun
+    ({Registered, Node}) when Node =:= node() -> whereis(Registered);
+    ({Registered, Node}) -> iolist_to_binary([Name(Registered), " on ", Name(Node)]);
+    (Pid) when node(Pid) =:= node() -> Pid;
+    (Pid) -> iolist_to_binary(["a process on ", Name(node(Pid))])
+end,
+
+IsProcess = fun(Target) -> is_pid(Target) orelse is_binary(Target) end,
+
+IsIdleServer = fun(Target) ->
+    case is_pid(Target) andalso Info(Target, current_function, undefined) of
+        {gen_server, _, _} -> true;
+        {gen_statem, _, _} -> true;
+        _ -> false
+    end
+end,
+
+%% Returns the processes that Pid may be calling, since a caller monitors its callee. Idle servers
+%% are the least likely, so they come last.
+Callees = fun(Pid) ->
+    Monitors = lists:sublist(Info(Pid, monitors, []), 20),
+    Targets = [Locate(Target) || {process, Target} <- Monitors, not is_reference(Target)],
+    {Idle, Others} = lists:partition(IsIdleServer, lists:filter(IsProcess, Targets)),
+    Others ++ Idle
+end,
+
+%% A chain of calls ends after eight callers, or where it becomes a cycle.
+ChainContinues = fun(Pid, Stack, Callers) ->
+    lists:keymember(do_call, 2, Stack)
+        andalso length(Callers) < 8
+        andalso not lists:member(Pid, Callers)
+end,
+
+%% Describes a process, the process that it is calling, and so on.
+Chain = fun
+    Chain(Remote, _) when is_binary(Remote) ->
+        [#{name => Remote}];
+    Chain(Pid, Callers) ->
+        Stack = Info(Pid, current_stacktrace, []),
+        Process = #{
+            name => Label(Pid),
+            waits => Info(Pid, status, exiting) =:= waiting,
+            stack => Frames(Stack),
+            reductions => Info(Pid, reductions, 0)
+        },
+        case ChainContinues(Pid, Stack, Callers) andalso Callees(Pid) of
+            [Callee | _] -> [Process | Chain(Callee, [Pid | Callers])];
+            _ -> [Process]
+        end
+end,

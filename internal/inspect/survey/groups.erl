@@ -1,0 +1,84 @@
+%% Finds groups of waiting processes that have the same stack, and checks whether they keep waiting.
+%%
+%% Input:   Waiting - {Function, Pid} for each process that is waiting
+%% Input:   Cap - how many processes to examine in each function
+%% Uses:    tools.erl - InfoOfEach, Select, Largest
+%% Uses:    targets.erl - Spread, Shares
+%% Defines: FindGroups, Recheck
+%% Cost:    FindGroups reads up to Cap stacks for each function. Both read the members' reductions.
+
+%% A process that waits in its outermost function, such as the loop of a server, is idle. So is an
+%% acceptor.
+IsIdle = fun
+    ([{Module, _, _, _} | _]) when Module =:= prim_inet; Module =:= prim_file ->
+        false;
+    (Stack) ->
+        Calls = [F || {M, F, _, _} <- Stack, M =/= proc_lib, F =/= execute_call],
+        length(Calls) < 2 orelse lists:keymember(accept, 2, Stack)
+end,
+
+%% Returns at most Cap processes. Half of them are the newest, among which a new problem shows
+%% first. The others are spread evenly, because the newest callers are the last to leave a queue.
+Pick = fun
+    (All) when length(All) =< Cap ->
+        lists:reverse(All);
+    (All) ->
+        Half = Cap div 2,
+        {Older, Newest} = lists:split(length(All) - Half, All),
+        lists:reverse(Newest, Spread(Older, Half))
+end,
+
+%% The size comes first, so that groups sort by it.
+NewGroup = fun(Stack, Stacks, Unseen) ->
+    Members = proplists:get_all_values({current_stacktrace, Stack}, Stacks),
+    {length(Members), Stack, Members, Unseen}
+end,
+
+GroupsInFunction = fun(Function) ->
+    All = proplists:get_all_values(Function, Waiting),
+    Unseen = max(0, length(All) - Cap),
+    Stacks = InfoOfEach(Pick(All), current_stacktrace),
+    Distinct = lists:sublist(maps:keys(maps:from_list(Stacks)), 100),
+    [NewGroup(Stack, Stacks, Unseen) || {_, Stack} <- Distinct, not IsIdle(Stack)]
+end,
+
+%% Records what the members of a group wait for, and then their reductions.
+Observe = fun({Count, [{Module, _, _, _} | _] = Stack, Members, Unseen}) ->
+    Targets = Shares(Module, Members),
+    #{count => Count,
+      stack => Stack,
+      unseen => Unseen,
+      targets => Targets,
+      reductions => InfoOfEach(Members, reductions)}
+end,
+
+%% Observes the 30 largest groups in the given functions.
+FindGroups = fun(Functions) ->
+    lists:map(Observe, Largest(lists:flatmap(GroupsInFunction, Functions), 30))
+end,
+
+%% Returns the members that have hardly run since Observe. They may have used a few reductions,
+%% because each query about a process costs it one, and a slow disk still completes an occasional
+%% operation.
+StillWaiting = fun(#{stack := [{Module, _, _, _} | _], reductions := Before}) ->
+    Allowed = case Module of
+        prim_file -> 100;
+        _ -> 15
+    end,
+    {_, Members} = lists:unzip(Before),
+    Pairs = lists:zip(Before, InfoOfEach(Members, reductions)),
+    Pair = {{{'_', '$1'}, '$3'}, {{'_', '$2'}, '_'}},
+    Select(Pairs, Pair, [{'=<', {'-', '$2', '$1'}, Allowed}], '$3')
+end,
+
+%% Returns one part of a group for each of its targets. A small group is dropped if all of its
+%% members have moved on.
+Recheck = fun(#{count := Count, targets := Targets} = Group) ->
+    case StillWaiting(Group) of
+        [] when Count < 5 ->
+            [];
+        Stayed ->
+            [Group#{stayed => Stayed, target => Target, share => Share}
+             || {Target, Share} <- Targets]
+    end
+end,

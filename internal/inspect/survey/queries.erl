@@ -1,0 +1,38 @@
+%% Runs the queries of scan.erl. Each query returns some fields of the result, and has its own
+%% process, so that a failure or a hang can't affect the others.
+%%
+%% Uses:    reasons.erl - Shape
+%% Defines: RunQueries
+%% Cost:    One process for each query, which is killed at the timeout.
+
+%% Queries run one after the other unless one is slow, so that they don't show up as load.
+StartQuery = fun({Query, Function}) ->
+    {Pid, Monitor} = spawn_monitor(fun() ->
+        put('$initial_call', {gonode, query, 0}),
+        exit(try {ok, Function()} catch _:Reason -> {error, Reason} end)
+    end),
+    receive
+        {'DOWN', Monitor, _, _, _} = Down -> self() ! Down
+    after 200 ->
+        slow
+    end,
+    {Query, Pid, Monitor}
+end,
+
+AwaitQuery = fun({Query, Pid, Monitor}, Deadline) ->
+    receive
+        {'DOWN', Monitor, _, _, {ok, Fields}} ->
+            Fields;
+        {'DOWN', Monitor, _, _, Reason} ->
+            {Query, iolist_to_binary(["the query ended with ", Shape(Reason, 0)])}
+    after max(0, Deadline - erlang:monotonic_time(millisecond)) ->
+        exit(Pid, kill),
+        {Query, <<"the query timed out">>}
+    end
+end,
+
+%% Returns the map of each query, or {Query, Reason} if it has failed.
+RunQueries = fun(Queries, Timeout) ->
+    Deadline = erlang:monotonic_time(millisecond) + Timeout,
+    [AwaitQuery(Started, Deadline) || Started <- lists:map(StartQuery, Queries)]
+end,

@@ -1,0 +1,60 @@
+%% Sets up the monitors that tell watch.erl when an application, the node or gonode stops.
+%%
+%% Input:   Masters - the application masters, most recently started first
+%% Defines: Client, MonitorShutdown, MeaningOfExit
+%% Cost:    Up to three monitors, and a helper process that wakes up every 5 seconds.
+
+%% If gonode is connected directly, this process exits when gonode does.
+Client = group_leader(),
+MonitorClient = fun() ->
+    case lists:member(node(Client), nodes(connected)) of
+        true -> monitor(process, Client);
+        false -> ok
+    end
+end,
+
+%% Returns when an application master has died, or when a message arrives.
+PollMasters = fun PollMasters() ->
+    case lists:all(fun erlang:is_process_alive/1, Masters) of
+        true -> receive _ -> ok after 5000 -> PollMasters() end;
+        false -> ok
+    end
+end,
+
+%% A monitor would copy an application master's exit reason, so we monitor a helper that polls the
+%% masters instead. Its group leader is the master that stops first, which kills the helper as soon
+%% as a shutdown begins.
+MonitorMasters = fun
+    ([]) ->
+        ok;
+    ([FirstToStop | _]) ->
+        Watcher = self(),
+        spawn_monitor(fun() ->
+            put('$initial_call', {gonode, query, 0}),
+            monitor(process, Watcher),
+            try
+                group_leader(FirstToStop, self()),
+                PollMasters()
+            catch
+                %% The pids are stale if the node has restarted.
+                _:_ -> ok
+            end
+        end)
+end,
+
+MonitorShutdown = fun() ->
+    MonitorClient(),
+    monitor(process, kernel_safe_sup),
+    MonitorMasters(Masters)
+end,
+
+%% A node stops its applications first, then kernel_safe_sup, and then its connections. It does so
+%% after init:stop/0, but also when a permanent application has failed. Only the status of init
+%% distinguishes the two.
+MeaningOfExit = fun(Process) ->
+    case {init:get_status(), Process} of
+        {{stopping, _}, _} -> stopped;
+        {{started, _}, {kernel_safe_sup, _}} -> gave_up;
+        _ -> changed
+    end
+end,

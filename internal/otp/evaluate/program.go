@@ -1,0 +1,138 @@
+package evaluate
+
+import (
+	"bytes"
+	"embed"
+	"errors"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"ergo.services/ergo/gen"
+
+	"gonode/etf"
+)
+
+// shared has the files that every program may use.
+//
+//go:embed *.erl
+var shared embed.FS
+
+//go:embed evaluate.erl
+var evaluator []byte
+
+// evaluatorName is the file that evaluates all others. It is already running when a program uses it.
+const evaluatorName = "evaluate.erl"
+
+// A Program names an Erlang program. The files that it uses are looked up in Files, and then in this package.
+type Program struct {
+	Files fs.FS
+	Name  string // such as scan.erl
+}
+
+// A linker collects the files of a program.
+type linker struct {
+	source fs.FS
+	added  map[string]bool
+	files  etf.List // the input Program of evaluate.erl
+	inputs []string // of all files, sorted
+}
+
+func (p Program) link() (*linker, error) {
+	l := &linker{source: p.Files, added: map[string]bool{evaluatorName: true}}
+	if err := l.add(p.Name); err != nil {
+		return nil, err
+	}
+	slices.Sort(l.inputs)
+	l.inputs = slices.Compact(l.inputs)
+	return l, nil
+}
+
+// add appends a file, after the files that it uses.
+func (l *linker) add(name string) error {
+	if l.added[name] {
+		return nil
+	}
+	l.added[name] = true
+	text, err := fs.ReadFile(l.source, name)
+	if errors.Is(err, fs.ErrNotExist) {
+		text, err = shared.ReadFile(name)
+	}
+	if err != nil {
+		return err
+	}
+	header := ParseHeader(text)
+	for _, use := range header.Uses {
+		if err := l.add(use.File); err != nil {
+			return err
+		}
+	}
+	l.inputs = append(l.inputs, header.Inputs...)
+	l.files = append(l.files, etf.Tuple{compact(text), atoms(header.Needs()), atoms(header.Defines)})
+	return nil
+}
+
+func atoms(names []string) etf.List {
+	list := make(etf.List, len(names))
+	for i, name := range names {
+		list[i] = gen.Atom(name)
+	}
+	return list
+}
+
+// compact returns a file without indentation and lines of comments, so that a node doesn't have to scan them. The result
+// ends with a period.
+func compact(text []byte) []byte {
+	code := make([]byte, 0, len(text))
+	for line := range bytes.Lines(text) {
+		line = bytes.TrimLeft(line, " \t\r\n")
+		if !bytes.HasPrefix(line, []byte("%")) {
+			code = append(code, line...)
+		}
+	}
+	return append(bytes.TrimRight(code, ",.\r\n"), '.')
+}
+
+// A Header has the variables that the first comment of a file declares.
+type Header struct {
+	Inputs  []string
+	Uses    []Use
+	Defines []string
+}
+
+// A Use names variables that another file defines.
+type Use struct {
+	File  string
+	Names []string
+}
+
+// ParseHeader returns the header of a file. The package's documentation describes the format.
+func ParseHeader(text []byte) Header {
+	var h Header
+	for line := range bytes.Lines(text) {
+		comment, ok := bytes.CutPrefix(line, []byte("%%"))
+		if !ok {
+			break
+		}
+		entry, value, _ := strings.Cut(strings.TrimSpace(string(comment)), ":")
+		subject, details, _ := strings.Cut(strings.TrimSpace(value), " - ")
+		switch entry {
+		case "Input":
+			h.Inputs = append(h.Inputs, subject)
+		case "Uses":
+			h.Uses = append(h.Uses, Use{File: subject, Names: strings.Split(details, ", ")})
+		case "Defines":
+			h.Defines = append(h.Defines, strings.Split(subject, ", ")...)
+		}
+	}
+	return h
+}
+
+// Needs returns the variables that are bound when the file is evaluated.
+func (h Header) Needs() []string {
+	needs := slices.Clone(h.Inputs)
+	for _, use := range h.Uses {
+		needs = append(needs, use.Names...)
+	}
+	return needs
+}
