@@ -33,14 +33,7 @@ func newCall(f contract.Function, accepted []etf.TypeSpec, types *types) call {
 		case isUpload(p) && p.Upload == contract.UploadItems:
 			spec = spec.Args[0]
 		}
-		switch context := f.Name + "_" + p.Name; {
-		case !isUpload(p):
-			c.types = append(c.types, types.of(spec, context))
-		case p.Upload == contract.UploadBytes:
-			c.types = append(c.types, "binary() | Enumerable.t(iodata() | byte())")
-		default:
-			c.types = append(c.types, "Enumerable.t("+types.of(spec, context)+")")
-		}
+		c.types = append(c.types, types.ofParam(p, spec, f.Name+"_"+p.Name))
 	}
 	switch {
 	case f.Stream && f.Result != nil:
@@ -51,6 +44,17 @@ func newCall(f contract.Function, accepted []etf.TypeSpec, types *types) call {
 	return c
 }
 
+// ofParam formats the type of a parameter. For an upload, spec is the type of its items.
+func (t *types) ofParam(p contract.Param, spec etf.TypeSpec, context string) string {
+	switch {
+	case !isUpload(p):
+		return t.of(spec, context)
+	case p.Upload == contract.UploadBytes:
+		return "binary() | Enumerable.t(iodata() | byte())"
+	}
+	return "Enumerable.t(" + t.of(spec, context) + ")"
+}
+
 // variables returns a distinct variable name for each parameter.
 func variables(params []contract.Param) []string {
 	names := make([]string, len(params))
@@ -58,7 +62,10 @@ func variables(params []contract.Param) []string {
 		names[i] = p.Name
 	}
 	for i, name := range names {
-		for slices.Contains(reserved, name) || name != names[i] && slices.Contains(names, name) {
+		if !slices.Contains(reserved, name) {
+			continue
+		}
+		for slices.Contains(names, name) {
 			name += "_"
 		}
 		names[i] = name

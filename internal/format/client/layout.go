@@ -34,18 +34,23 @@ func typespec(attribute, function string, params []item, results []string) strin
 		isTooLong = !fits(start + head.flat()) // with one parameter, mix format doesn't count the "::"
 	}
 	if isTooLong && len(params) > 0 {
-		text = start + head.broken(len(start)) + " ::"
-		if len(params) == 1 && params[0].label == "" {
-			if param, ok := openOnLine(size(start+head.open), params[0].value, len(start)); ok {
-				text = start + head.open + param + ") ::"
-			}
-		}
+		text = start + brokenHead(head, len(start)) + " ::"
 	}
 	lastLine := text[strings.LastIndex(text, "\n")+1:]
 	if fits(lastLine + " " + result) {
 		return text + " " + result + "\n"
 	}
 	return text + newline(len(start)+2) + result + "\n"
+}
+
+// brokenHead formats the name and the parameters of a typespec that is too long for one line.
+func brokenHead(head container, indent int) string {
+	if len(head.items) == 1 && head.items[0].label == "" {
+		if param, ok := openOnLine(indent+size(head.open), head.items[0].value, indent); ok {
+			return head.open + param + head.close
+		}
+	}
+	return head.broken(indent)
 }
 
 // definition returns the source of a function that passes its request and options to the library function entryPoint.
@@ -173,11 +178,13 @@ func (i item) broken(indent int) string {
 // openOnLine formats a list or map whose opening bracket stays on the current line, at the given column, and whose contents
 // go on the next line. It returns false for other types, or if the bracket doesn't fit.
 func openOnLine(column int, text string, indent int) (string, bool) {
-	open, inner := "[", strings.TrimPrefix(text, "[")
+	open := "["
 	if strings.HasPrefix(text, "%{") {
-		open, inner = "%{", text[2:]
+		open = "%{"
 	}
-	if inner == text || breakUnion(text, 0) != text || column+len(open) > width {
+	inner, isBracketed := strings.CutPrefix(text, open)
+	isUnion := breakUnion(text, 0) != text
+	if !isBracketed || isUnion || column+len(open) > width {
 		return "", false
 	}
 	last := len(inner) - 1

@@ -41,9 +41,13 @@ func atomName(name string) string {
 	if plainAtom.MatchString(name) {
 		return name
 	}
-	isOperator := punctuation.MatchString(name)
-	return `"` + escape(name, func(r rune) bool { return isOperator || r > '~' || r < ' ' || r == '"' }) + `"`
+	if punctuation.MatchString(name) {
+		return `"` + escape(name, func(rune) bool { return true }) + `"`
+	}
+	return `"` + escape(name, func(r rune) bool { return r == '"' || !isPrintableASCII(r) }) + `"`
 }
+
+func isPrintableASCII(r rune) bool { return ' ' <= r && r <= '~' }
 
 // quote formats text as a single-line Elixir string.
 func quote(text string) string {
@@ -102,4 +106,8 @@ func number(n int64) string {
 // mayJoinNext reports whether a letter may form one grapheme with the character after it. Elixir reads strings grapheme by
 // grapheme, so it would miss a backslash or closing quote after such a letter. These letters occur in Malayalam and in
 // historic Brahmic scripts.
-func mayJoinNext(r rune) bool { return r == 0x0D4E || 0x11000 <= r && r <= 0x11FFF }
+func mayJoinNext(r rune) bool {
+	const malayalamDotReph = 0x0D4E
+	isBrahmic := 0x11000 <= r && r <= 0x11FFF
+	return r == malayalamDotReph || isBrahmic
+}

@@ -42,22 +42,29 @@ const pauseChild = `
 // selfContained generates a module followed by a copy of the library. c is nil if the module doesn't run a Go program.
 func selfContained(s *contract.Service, o Options, c *child) string {
 	var b strings.Builder
-	add := func(isNeeded bool, text string) {
-		if isNeeded {
-			b.WriteString(text)
-		}
-	}
 	b.WriteString("defmodule " + o.Module + " do\n" + header + heredoc("@moduledoc", about(s, o, c)))
-	add(c != nil, pauseChild)
+	if c != nil {
+		b.WriteString(pauseChild)
+	}
 	b.WriteString("\n  alias __MODULE__.Gonode\n\n" + attributes(s, o, c) + body(s))
-	add(!hasFunction(s, "with_timeout"), withTimeoutSource)
-	add(returnsStreams(s) && !hasFunction(s, "open_stream"), openStreamSource)
-	add(c != nil, childAPISource)
+	if !hasFunction(s, "with_timeout") {
+		b.WriteString(withTimeoutSource)
+	}
+	if returnsStreams(s) && !hasFunction(s, "open_stream") {
+		b.WriteString(openStreamSource)
+	}
+	if c != nil {
+		b.WriteString(childAPISource)
+	}
 	b.WriteString("end\n\n")
 
-	add(returnsStreams(s), "defmodule "+o.Module+".ShutdownError do\n"+shutdownErrorSource+"end\n\n")
+	if returnsStreams(s) {
+		b.WriteString("defmodule " + o.Module + ".ShutdownError do\n" + shutdownErrorSource + "end\n\n")
+	}
 	b.WriteString(library(s, o))
-	add(c != nil, "\ndefmodule "+o.Module+".GoBuild do\n"+strings.ReplaceAll(childBuildSource, "MODULE", o.Module)+"end\n")
+	if c != nil {
+		b.WriteString("\ndefmodule " + o.Module + ".GoBuild do\n" + strings.ReplaceAll(childBuildSource, "MODULE", o.Module) + "end\n")
+	}
 	return b.String()
 }
 
@@ -67,9 +74,13 @@ func hasFunction(s *contract.Service, name string) bool {
 
 // about returns the documentation of the module.
 func about(s *contract.Service, o Options, c *child) string {
-	text, servers, dir := aboutSource, "      servers: [{"+atom(s.Name)+", "+atom(o.Node)+"}],\n", ""
-	if c != nil {
-		text, servers, dir = text+childAboutSource, "", c.dir
+	text := aboutSource
+	var servers, dir string
+	if c == nil {
+		servers = "      servers: [{" + atom(s.Name) + ", " + atom(o.Node) + "}],\n"
+	} else {
+		text += childAboutSource
+		dir = c.dir
 	}
 	return strings.NewReplacer(
 		"SERVICE", s.Name, "COMMAND", o.Command, "APP", o.App, "MODULE", o.Module, "SERVERS\n", servers, "DIR", dir,

@@ -14,7 +14,13 @@ func returnsStreams(s *contract.Service) bool {
 // isUpload reports whether the module sends an argument as an upload. If a newer service uses an unknown kind of
 // upload, the module sends the data in the request instead.
 func isUpload(p contract.Param) bool {
-	return p.Upload == contract.UploadBytes || p.Upload == contract.UploadItems && len(p.Type.Args) == 1
+	switch p.Upload {
+	case contract.UploadBytes:
+		return true
+	case contract.UploadItems:
+		return len(p.Type.Args) == 1
+	}
+	return false
 }
 
 // uploadOption returns the option that tells the library where the upload is in a request, or "" if there is none.

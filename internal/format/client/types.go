@@ -56,33 +56,46 @@ func replacedTypes(s *contract.Service) map[string]etf.TypeSpec {
 			replacements[name] = etf.TypeSpec{Type: "named", Name: n.Name}
 		}
 	}
-	var keep func(etf.TypeSpec)
-	keep = func(sent etf.TypeSpec) {
-		if spec, ok := specs[sent.Name]; ok && sent.Type == "named" {
-			delete(specs, sent.Name) // mark it as visited, because the type may be recursive
-			delete(replacements, sent.Name)
-			keep(spec)
+	if len(s.Accepted.Params) > 0 {
+		for name := range resultTypes(s, specs) {
+			delete(replacements, name)
 		}
-		for _, arg := range sent.Args {
-			keep(arg)
-		}
-		for _, key := range sent.Keys {
-			keep(key.Value)
-		}
+		return replacements
 	}
+	// The service is too old to describe what it accepts.
 	for _, f := range s.Functions {
 		for _, p := range f.Params {
-			if spec := specs[p.Type.Name]; p.Options && len(spec.Keys) > 0 && len(s.Accepted.Params) == 0 {
+			if spec := specs[p.Type.Name]; p.Options && len(spec.Keys) > 0 {
 				replacements[p.Type.Name] = asOptions(spec)
 			}
 		}
 	}
-	for _, f := range s.Functions {
-		if f.Result != nil && len(s.Accepted.Params) > 0 {
-			keep(*f.Result)
+	return replacements
+}
+
+// resultTypes returns the names of the types in specs that occur in a result, at any depth.
+func resultTypes(s *contract.Service, specs map[string]etf.TypeSpec) map[string]bool {
+	found := make(map[string]bool)
+	var visit func(etf.TypeSpec)
+	visit = func(t etf.TypeSpec) {
+		spec, isDefined := specs[t.Name]
+		if t.Type == "named" && isDefined && !found[t.Name] { // the type may be recursive
+			found[t.Name] = true
+			visit(spec)
+		}
+		for _, arg := range t.Args {
+			visit(arg)
+		}
+		for _, key := range t.Keys {
+			visit(key.Value)
 		}
 	}
-	return replacements
+	for _, f := range s.Functions {
+		if f.Result != nil {
+			visit(*f.Result)
+		}
+	}
+	return found
 }
 
 // asOptions returns the type of an options struct: a keyword list or a map in which every key is optional. It is used for
@@ -144,7 +157,8 @@ func (t *types) members(s etf.TypeSpec, context string, isDefinition bool) []con
 			members = append(members, t.members(arg, context, isDefinition)...)
 		}
 	case len(s.Keys) > 0 && !isDefinition:
-		name, withoutNil := t.uniqueName(context), s
+		name := t.uniqueName(context)
+		withoutNil := s
 		withoutNil.Nullable = false
 		t.define(name, withoutNil)
 		members = []container{{open: name + "()"}}
@@ -177,21 +191,26 @@ func (t *types) single(s etf.TypeSpec, context string) container {
 		return container{"[", items(args), "]"}
 	case s.Type == "tuple" && len(args) > 0:
 		return container{"{", items(args), "}"}
-	case s.Type == "map" && (len(s.Keys) > 0 || len(args) == 2):
-		// Catch-all keys follow the optional keys, because the first matching key applies. The required keys still come last,
-		// because Elixir allows the "key: type" syntax only at the end.
-		pairs, required := t.pairs(s.Keys, context, true)
-		if len(args) == 2 {
-			pairs = append(pairs, item{"optional(" + args[0] + ") =>", args[1]})
-		}
-		if s.Open {
-			pairs = append(pairs, item{"optional(any()) =>", "any()"})
-		}
-		return container{"%{", append(pairs, required...), "}"}
+	case s.Type == "map" && len(s.Keys) > 0, s.Type == "map" && len(args) == 2:
+		return t.mapType(s, args, context)
 	case !slices.Contains(builtin, s.Type) && !remoteType.MatchString(s.Type):
 		return container{open: "term()"} // an unknown type, either from a newer service or an attempt to inject code
 	}
 	return container{s.Type + "(", items(args), ")"}
+}
+
+// mapType formats a map. args holds the formatted types of its other keys and their values, if it has any.
+func (t *types) mapType(s etf.TypeSpec, args []string, context string) container {
+	// Catch-all keys follow the optional keys, because the first matching key applies. The required keys still come last,
+	// because Elixir allows the "key: type" syntax only at the end.
+	pairs, required := t.pairs(s.Keys, context, true)
+	if len(args) == 2 {
+		pairs = append(pairs, item{"optional(" + args[0] + ") =>", args[1]})
+	}
+	if s.Open {
+		pairs = append(pairs, item{"optional(any()) =>", "any()"})
+	}
+	return container{"%{", append(pairs, required...), "}"}
 }
 
 // pairs returns the keys of a map or a keyword list with their types.

@@ -30,11 +30,14 @@ type Topology struct {
 // syntax errors, it returns an *input.LineError for the first one, along with the topologies that it could read.
 func Topologies(text string) ([]Topology, error) {
 	p := &program{scanner: scanner{text: text, line: 1}, names: map[string]Value{}, budget: 1<<20 + 8*len(text)}
-	p.settings, p.isRead = map[settingKey][]Value{}, map[settingKey]bool{}
+	p.settings = map[settingKey][]Value{}
+	p.isRead = map[settingKey]bool{}
 	p.advance()
-	for p.block(); p.next.kind != endOfText; p.block() {
+	p.block()
+	for p.next.kind != endOfText { // a stray closing bracket or "end"
 		t := p.advance()
 		p.report(t.line, "unexpected "+t.text)
+		p.block()
 	}
 	if p.unclosed > 0 { // an unclosed string also leaves brackets unclosed, so report the string instead
 		p.problem = nil
@@ -73,6 +76,8 @@ type candidate struct {
 // clusterModule matches the usual names of strategies.
 var clusterModule = lazy.Regexp(`(?i)cluster|(?:^|\.)Strategy\b`)
 
+func isClusterModule(v Value) bool { return v.Kind == Module && clusterModule().MatchString(v.Text) }
+
 // list builds a List value, and records it as a candidate if it looks like the options of a topology. A :strategy key
 // alone isn't enough, because supervisors and many libraries also use that key.
 func (p *program) list(items []Value) Value {
@@ -82,9 +87,7 @@ func (p *program) list(items []Value) Value {
 		return v
 	}
 	_, hasConfig := v.Get("config")
-	if hasConfig || slices.ContainsFunc(strategy.results(), func(s Value) bool {
-		return s.Kind == Module && clusterModule().MatchString(s.Text)
-	}) {
+	if hasConfig || slices.ContainsFunc(strategy.results(), isClusterModule) {
 		v.Line = cmp.Or(items[0].Line, strategy.Line)
 		v.topology = &candidate{options: v}
 		p.candidates = append(p.candidates, v.topology)
@@ -97,7 +100,7 @@ func (p *program) list(items []Value) Value {
 func (p *program) derived(list Value, from ...Value) Value {
 	list = p.list(list.Items)
 	for _, v := range from {
-		if v.topology != nil && list.topology != nil {
+		if v.isCandidate() && list.isCandidate() {
 			v.topology.isUsed = true
 		}
 	}
@@ -117,26 +120,38 @@ func (p *program) tuple(items ...Value) Value {
 	case key.Kind == Module && key.Text == "DNSCluster":
 		p.dnsCluster(value)
 	case key.Is("topologies"):
-		// Everything under :topologies is a topology, so also accept the entries that p.list didn't recognize because their
-		// strategy is unusual or their options can't be evaluated.
-		for _, item := range value.Items {
-			name, options, ok := item.Pair()
-			_, hasStrategy := options.Get("strategy")
-			isFound := slices.ContainsFunc(options.results(), func(v Value) bool { return v.topology != nil })
-			if ok && !isFound && (hasStrategy || options.Kind == Unknown) {
-				p.found = append(p.found, Topology{Name: name, Line: options.Line, Options: options})
-			}
-		}
+		p.addUnrecognized(value)
 	case key.isScalar():
-		for _, options := range value.results() {
-			if options.topology != nil {
-				options.topology.isUsed = true
-				p.found = append(p.found, Topology{Name: key.Text, Line: options.Line, Options: options})
-			}
-		}
+		p.nameCandidates(key.Text, value)
 	}
 	return container(Tuple, items...)
 }
+
+// addUnrecognized adds the entries under :topologies that p.list didn't recognize, because their strategy is unusual or
+// their options can't be evaluated.
+func (p *program) addUnrecognized(topologies Value) {
+	for _, item := range topologies.Items {
+		name, options, ok := item.Pair()
+		if !ok || slices.ContainsFunc(options.results(), Value.isCandidate) {
+			continue
+		}
+		if _, hasStrategy := options.Get("strategy"); hasStrategy || options.Kind == Unknown {
+			p.found = append(p.found, Topology{Name: name, Line: options.Line, Options: options})
+		}
+	}
+}
+
+// nameCandidates adds a topology with the given name for each result of value that looks like its options.
+func (p *program) nameCandidates(name string, value Value) {
+	for _, options := range value.results() {
+		if options.isCandidate() {
+			options.topology.isUsed = true
+			p.found = append(p.found, Topology{Name: name, Line: options.Line, Options: options})
+		}
+	}
+}
+
+func (v Value) isCandidate() bool { return v.topology != nil }
 
 func (p *program) dnsCluster(options Value) {
 	name := "dns"
@@ -148,8 +163,8 @@ func (p *program) dnsCluster(options Value) {
 
 // configure records the settings of an application.
 func (p *program) configure(app, settings Value) {
-	if _, hasStrategy := settings.Get("strategy"); app.Is("skycluster") || app.Is("libcluster") && hasStrategy {
-		if settings.topology != nil {
+	if isFlat(app, settings) {
+		if settings.isCandidate() {
 			settings.topology.isUsed = true
 		}
 		settings.Line = app.Line
@@ -164,6 +179,15 @@ func (p *program) configure(app, settings Value) {
 			p.settings[k] = append(p.settings[k], value)
 		}
 	}
+}
+
+// isFlat reports whether the settings of an application are the options of a topology in the format of Skycluster.
+func isFlat(app, settings Value) bool {
+	if app.Is("libcluster") { // version 1
+		_, hasStrategy := settings.Get("strategy")
+		return hasStrategy
+	}
+	return app.Is("skycluster")
 }
 
 // setting returns the value of a setting, if the program has set it exactly once.
@@ -212,7 +236,22 @@ func (p *program) finishSkycluster() {
 	if alternatives == nil && p.flat != nil {
 		alternatives = []Value{{Kind: List, Line: p.flat[0].Line}}
 	}
-	// skycluster's Epmd strategy does nothing itself; the kernel application connects to the nodes in these settings.
+	hosts := p.syncNodes()
+	for _, settings := range alternatives {
+		options := settings
+		if p.afford(shared, hosts) {
+			options = mergeInOrder(shared, settings)
+			if strategy, _ := options.Get("strategy"); strategy.Text == "Cluster.Strategy.Epmd" && hosts.Items != nil {
+				options.Items = append(options.Items, NewPair("hosts", hosts))
+			}
+		}
+		p.found = append(p.found, Topology{Library: Skycluster, Name: "main", Line: settings.Line, Options: options})
+	}
+}
+
+// syncNodes returns the nodes that the kernel application connects to. skycluster's Epmd strategy does nothing itself, and
+// relies on that.
+func (p *program) syncNodes() Value {
 	hosts := container(List)
 	for _, key := range []string{"sync_nodes_mandatory", "sync_nodes_optional"} {
 		if p.settings[settingKey{"kernel", key}] != nil {
@@ -220,16 +259,13 @@ func (p *program) finishSkycluster() {
 		}
 	}
 	hosts.Source = "the kernel's sync_nodes_mandatory and sync_nodes_optional"
-	for _, settings := range alternatives {
-		options := settings
-		if p.afford(shared, hosts) {
-			if options = merge(shared, settings); shared.Line > settings.Line { // the later call wins
-				options = merge(settings, shared)
-			}
-			if strategy, _ := options.Get("strategy"); strategy.Text == "Cluster.Strategy.Epmd" && hosts.Items != nil {
-				options.Items = append(options.Items, NewPair("hosts", hosts))
-			}
-		}
-		p.found = append(p.found, Topology{Library: Skycluster, Name: "main", Line: settings.Line, Options: options})
+	return hosts
+}
+
+// mergeInOrder merges the settings of two config calls. The later call wins.
+func mergeInOrder(a, b Value) Value {
+	if a.Line > b.Line {
+		return merge(b, a)
 	}
+	return merge(a, b)
 }

@@ -15,15 +15,28 @@ func (p *program) operate(operator string, a, b Value) Value {
 	if !p.afford(a, b) {
 		return Value{}
 	}
+	switch operator {
+	case "++":
+		if a.Kind == List || b.Kind == List {
+			return p.derived(container(List, slices.Concat(a.elements(), b.elements())...), a, b)
+		}
+	case "<>":
+		if a.Kind == String && b.Kind == String {
+			return Value{Kind: String, Text: a.Text + b.Text, Env: joinEnv(a.Env, b.Env)}
+		}
+	case "*":
+		if b.Env == "" {
+			return product(a, b.Text)
+		}
+	case "||":
+		return orElse(a, b)
+	}
+	return Value{}
+}
+
+// orElse evaluates a || b.
+func orElse(a, b Value) Value {
 	switch {
-	case operator == "++" && (a.Kind == List || b.Kind == List):
-		return p.derived(container(List, slices.Concat(a.elements(), b.elements())...), a, b)
-	case operator == "<>" && a.Kind == String && b.Kind == String:
-		return Value{Kind: String, Text: a.Text + b.Text, Env: joinEnv(a.Env, b.Env)}
-	case operator == "*" && b.Env == "":
-		return product(a, b.Text)
-	case operator != "||":
-		return Value{}
 	case a.Is("nil") || a.Is("false"):
 		return b
 	case a.Kind != Unknown:
@@ -41,39 +54,56 @@ var convertsText = lazy.Regexp(`^&?(?:(?:String|Atom|Integer|List)\.)?to_(?:exis
 
 // function evaluates a function call. The result is Unknown for functions that it doesn't know.
 func (p *program) function(name string, args []Value) Value {
-	arg := func(i int) Value {
-		if i < len(args) {
-			return args[i]
-		}
-		return Value{Kind: Atom, Text: "nil"}
-	}
-	a, b := arg(0), arg(1)
+	a, b, c := argument(args, 0), argument(args, 1), argument(args, 2)
 	switch name {
 	case "config", "Config.config", "Application.put_env":
+		settings := b
 		if len(args) > 2 {
-			b = container(List, p.tuple(b, arg(2)))
+			settings = container(List, p.tuple(b, c))
 		}
-		p.configure(a, b)
+		p.configure(a, settings)
 	case "DNSCluster.start_link", "DNSCluster.child_spec":
 		p.dnsCluster(a)
+	case "alias":
+		p.alias(a, b)
 	case "Keyword.put", "Map.put":
-		return p.merged(a, container(List, p.tuple(b, arg(2))))
+		return p.merged(a, container(List, p.tuple(b, c)))
 	case "Keyword.put_new", "Map.put_new":
-		return p.merged(container(List, p.tuple(b, arg(2))), a)
+		return p.merged(container(List, p.tuple(b, c)), a)
 	case "Keyword.merge", "Map.merge":
 		return p.merged(a, b)
-	case "alias":
-		for _, module := range a.elements() {
-			short := module.Text[strings.LastIndex(module.Text, ".")+1:]
-			if as, ok := b.Get("as"); ok && a.Kind == Module {
-				short = as.Source
-			}
-			p.bind("alias "+short, module)
-		}
 	}
 	if !p.afford(args...) {
 		return Value{}
 	}
+	return p.result(name, args)
+}
+
+// argument returns args[i], or nil if there is no such argument.
+func argument(args []Value, i int) Value {
+	if i < len(args) {
+		return args[i]
+	}
+	return Value{Kind: Atom, Text: "nil"}
+}
+
+// alias binds the short names of one module, or of a list of modules.
+func (p *program) alias(modules, options Value) {
+	for _, module := range modules.elements() {
+		short := lastPart(module.Text)
+		if as, ok := options.Get("as"); ok && modules.Kind == Module {
+			short = as.Source
+		}
+		p.bind("alias "+short, module)
+	}
+}
+
+// lastPart returns the part of a name that follows its last dot, or the whole name if it has none.
+func lastPart(name string) string { return name[strings.LastIndex(name, ".")+1:] }
+
+// result evaluates a function that neither defines a topology nor builds its options.
+func (p *program) result(name string, args []Value) Value {
+	a, b := argument(args, 0), argument(args, 1)
 	switch name {
 	case "if", "unless":
 		yes, _ := b.Get("do")
@@ -89,16 +119,7 @@ func (p *program) function(name string, args []Value) Value {
 		v, _ := a.Get(b.Text)
 		return v
 	case "Keyword.take":
-		wanted := map[string]bool{}
-		for _, key := range b.Items {
-			wanted[key.Text] = true
-		}
-		if a.Kind == List && b.Kind == List && !wanted[""] {
-			return container(List, slices.DeleteFunc(slices.Clone(a.Items), func(item Value) bool {
-				key, _, ok := item.Pair()
-				return ok && !wanted[key]
-			})...)
-		}
+		return take(a, b)
 	case "Keyword.new", "Map.new", "Map.to_list", "List.wrap":
 		if len(args) == 1 {
 			return a
@@ -110,13 +131,8 @@ func (p *program) function(name string, args []Value) Value {
 	case ":timer.minutes":
 		return product(a, "60000")
 	case "String.split":
-		if a.Kind == String && b.Kind == String && b.Text != "" && len(args) == 2 {
-			list := container(List)
-			for part := range strings.SplitSeq(a.Text, b.Text) {
-				list.Items = append(list.Items, Value{Kind: String, Text: part})
-			}
-			list.Env, list.size = a.Env, sizeOf(list.Items)
-			return list
+		if len(args) == 2 {
+			return split(a, b)
 		}
 	case "Enum.map":
 		if a.Kind == List && convertsText().MatchString(b.Source) {
@@ -127,6 +143,39 @@ func (p *program) function(name string, args []Value) Value {
 		return a
 	}
 	return Value{}
+}
+
+// take evaluates Keyword.take(list, keys).
+func take(list, keys Value) Value {
+	if list.Kind != List || keys.Kind != List {
+		return Value{}
+	}
+	wanted := map[string]bool{}
+	for _, key := range keys.Items {
+		if key.Text == "" { // it is computed at run time
+			return Value{}
+		}
+		wanted[key.Text] = true
+	}
+	kept := slices.DeleteFunc(slices.Clone(list.Items), func(item Value) bool {
+		key, _, ok := item.Pair()
+		return ok && !wanted[key]
+	})
+	return container(List, kept...)
+}
+
+// split evaluates String.split(text, separator).
+func split(text, separator Value) Value {
+	if text.Kind != String || separator.Kind != String || separator.Text == "" {
+		return Value{}
+	}
+	var parts []Value
+	for part := range strings.SplitSeq(text.Text, separator.Text) {
+		parts = append(parts, Value{Kind: String, Text: part})
+	}
+	list := container(List, parts...)
+	list.Env = text.Env
+	return list
 }
 
 func (p *program) merged(a, b Value) Value {

@@ -27,7 +27,8 @@ func Parse(text string) (term any, err error) {
 		switch failure := recover().(type) {
 		case nil:
 		case syntaxError:
-			term, err = nil, fmt.Errorf("%s in %s", string(failure), strconv.Quote(text))
+			term = nil
+			err = fmt.Errorf("%s in %s", string(failure), strconv.Quote(text))
 		default:
 			panic(failure)
 		}
@@ -36,7 +37,8 @@ func Parse(text string) (term any, err error) {
 		p.fail("invalid UTF-8")
 	}
 	term = p.term()
-	if p.space(); p.at < len(p.text) {
+	p.space()
+	if p.at < len(p.text) {
 		p.fail("unexpected %.20q after the term", p.text[p.at:])
 	}
 	return term, nil
@@ -84,7 +86,8 @@ func (p *parser) skip(token string) bool {
 }
 
 func (p *parser) term() any {
-	if p.depth++; p.depth > maxDepth {
+	p.depth++
+	if p.depth > maxDepth {
 		p.fail("more than %d levels of nesting", maxDepth)
 	}
 	defer func() { p.depth-- }()
@@ -98,11 +101,7 @@ func (p *parser) term() any {
 	case p.skip("%"):
 		return p.mapTerm()
 	case p.skip("?"):
-		r, n := utf8.DecodeRuneInString(p.text[p.at:])
-		if p.at += n; n == 0 || r == '\\' {
-			p.fail("want a character after ?")
-		}
-		return int64(r)
+		return p.character()
 	case p.skip(":"):
 		return p.atom()
 	}
@@ -133,6 +132,16 @@ func (p *parser) term() any {
 		p.fail("%s is not a term: write :%[1]s or \"%[1]s\"", name)
 	}
 	return nil
+}
+
+// character reads the character that follows a ?.
+func (p *parser) character() int64 {
+	r, size := utf8.DecodeRuneInString(p.text[p.at:])
+	if size == 0 || r == '\\' {
+		p.fail("want a character after ?")
+	}
+	p.at += size
+	return int64(r)
 }
 
 func characters(s string) etf.List {
@@ -227,19 +236,27 @@ func (p *parser) mapTerm() any {
 	p.at++
 	seen := map[etf.Key]bool{}
 	for first := true; p.more("}", first); first = false {
-		var pair etf.Pair
-		if k, ok := p.key(); ok {
-			pair.Key = k
-		} else if pair.Key = p.term(); !p.skip("=>") {
-			p.fail("want => after the key %s", Format(pair.Key))
+		key := p.mapKey()
+		value := p.term()
+		if seen[etf.KeyOf(key)] {
+			p.fail("duplicate key %s", Format(key))
 		}
-		if pair.Value = p.term(); seen[etf.KeyOf(pair.Key)] {
-			p.fail("duplicate key %s", Format(pair.Key))
-		}
-		seen[etf.KeyOf(pair.Key)] = true
-		m = append(m, pair)
+		seen[etf.KeyOf(key)] = true
+		m = append(m, etf.Pair{Key: key, Value: value})
 	}
 	return m
+}
+
+// mapKey reads a key with its separator, such as "a:" or "1 =>".
+func (p *parser) mapKey() any {
+	if key, ok := p.key(); ok {
+		return key
+	}
+	key := p.term()
+	if !p.skip("=>") {
+		p.fail("want => after the key %s", Format(key))
+	}
+	return key
 }
 
 // binary reads bytes and strings, as in <<1, 2, "text">>.
@@ -263,10 +280,11 @@ func (p *parser) binary() any {
 
 func (p *parser) atom() gen.Atom {
 	name := p.match(word())
-	if name == "" && strings.HasPrefix(p.text[p.at:], `"`) {
+	if name == "" {
+		if !strings.HasPrefix(p.text[p.at:], `"`) {
+			p.fail("want a name after :")
+		}
 		name = p.string()
-	} else if name == "" {
-		p.fail("want a name after :")
 	}
 	if utf8.RuneCountInString(name) > 255 {
 		p.fail("an atom has at most 255 characters")
@@ -294,8 +312,11 @@ func (p *parser) number() any {
 
 // isOctal reports whether text has a leading zero, as in 010. Go reads such a number as octal, but Elixir as decimal.
 func isOctal(text string) bool {
-	text = strings.TrimPrefix(text, "-")
-	return len(text) > 1 && text[0] == '0' && text[1] >= '0' && text[1] <= '9'
+	rest, ok := strings.CutPrefix(strings.TrimPrefix(text, "-"), "0")
+	if !ok || rest == "" {
+		return false
+	}
+	return '0' <= rest[0] && rest[0] <= '9'
 }
 
 func integer(n *big.Int) any {
@@ -330,12 +351,14 @@ func (p *parser) unescape(text string) string {
 			}
 			return string(rune(code))
 		}
-		if i := strings.IndexByte(escapes, s[1]); i >= 0 && i%2 == 0 {
-			return escapes[i+1 : i+2]
+		if replacement, ok := escapes[s[1]]; ok {
+			return replacement
 		}
 		return s[1:]
 	})
 }
 
-// escapes holds pairs of bytes: a character that may follow a backslash, and the character that it stands for.
-const escapes = "0\x00a\ab\bd\x7fe\x1bf\fn\nr\rs t\tv\v"
+// escapes maps the characters that have a special meaning after a backslash to what they stand for.
+var escapes = map[byte]string{
+	'0': "\x00", 'a': "\a", 'b': "\b", 'd': "\x7f", 'e': "\x1b", 'f': "\f", 'n': "\n", 'r': "\r", 's': " ", 't': "\t", 'v': "\v",
+}

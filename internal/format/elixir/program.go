@@ -115,7 +115,8 @@ func (p *program) lookUp(name string) Value {
 
 // located returns v with its Source set to the text from the given token to the current position.
 func (p *program) located(v Value, first token) Value {
-	v.Source, v.Line = p.text[first.at:max(first.at, p.end)], first.line
+	v.Source = p.text[first.at:max(first.at, p.end)]
+	v.Line = first.line
 	return v
 }
 
@@ -132,13 +133,16 @@ func (p *program) block() []Value {
 		if !p.sees("->", "else", "rescue", "catch", "after", ";", ",") {
 			statement = p.arguments()
 		}
+		isPattern := p.sees("->")
 		switch {
 		case p.accept("->", "else", "rescue", "catch", "after"):
 			// The statement before "->" is a pattern, but the one before a keyword such as "else" is a clause's result.
-			if p.text[p.end-1] != '>' && statement != nil {
-				last, mark = statement[len(statement)-1:], len(p.used)
+			if !isPattern && statement != nil {
+				last = statement[len(statement)-1:]
+				mark = len(p.used)
 			}
-			results, last = append(results, last...), nil
+			results = append(results, last...)
+			last = nil
 			p.leave(scope)
 			p.bindPattern(mark)
 		case statement == nil:
@@ -153,22 +157,31 @@ func (p *program) block() []Value {
 // items reads comma-separated expressions and pairs. The second result counts the trailing pairs, such as a: 1.
 func (p *program) items() (all []Value, keywords int) {
 	for isTail := false; !p.atEnd(); {
-		first := p.next
-		if first.kind == keyToken {
-			p.advance()
-			key := p.literal(":" + strings.TrimSuffix(first.text, ":"))
-			all = append(all, p.located(p.tuple(key, p.expression(0)), first))
+		switch {
+		case p.next.kind == keyToken:
+			all = append(all, p.pair())
 			keywords++
-		} else if isTail { // the tail of a list, as in [a | rest]
-			all, keywords = append(all, p.expression(0).elements()...), 0
-		} else {
-			all, keywords = append(all, p.expression(0)), 0
+		case isTail: // the tail of a list, as in [a | rest]
+			all = append(all, p.expression(0).elements()...)
+			keywords = 0
+		default:
+			all = append(all, p.expression(0))
+			keywords = 0
 		}
-		if isTail = p.sees("|"); !p.accept(",", "|") {
+		isTail = p.sees("|")
+		if !p.accept(",", "|") {
 			break
 		}
 	}
 	return all, keywords
+}
+
+// pair reads a key and its value, such as a: 1.
+func (p *program) pair() Value {
+	first := p.advance()
+	key := p.literal(":" + strings.TrimSuffix(first.text, ":"))
+	value := p.expression(0)
+	return p.located(p.tuple(key, value), first)
 }
 
 // arguments reads the arguments of a call or the elements of a tuple. Trailing pairs are collected into one keyword list.
@@ -210,17 +223,14 @@ func (p *program) expression(above int) Value {
 		p.report(p.advance().line, "expressions are nested too deeply")
 		return Value{}
 	}
-	first, mark := p.next, len(p.used)
+	first := p.next
+	mark := len(p.used)
 	left := p.operand(nil)
-	for p.next.kind == symbolToken && precedence[p.next.text] > above && (!p.sees("not") || !p.next.newLine) {
-		isVariable := first.kind == nameToken && p.end == first.at+len(first.text)
+	for p.seesOperator(above) {
+		isVariable := p.isVariable(first)
 		switch operator := p.advance().text; operator {
 		case "=", "<-":
-			pattern := slices.Clone(p.used[mark:])
-			p.used = p.used[:mark]
-			left = p.expression(precedence[operator] - 1)
-			p.used = append(p.used[:mark], pattern...)
-			p.bindPattern(mark)
+			left = p.matched(operator, mark)
 			if isVariable && operator == "=" {
 				p.bind(first.text, left)
 			}
@@ -237,6 +247,24 @@ func (p *program) expression(above int) Value {
 	return left
 }
 
+// seesOperator reports whether the next token is a binary operator whose precedence is higher than the argument.
+func (p *program) seesOperator(above int) bool {
+	if p.sees("not") && p.next.newLine { // it begins the next statement, and not "not in"
+		return false
+	}
+	return p.next.kind == symbolToken && precedence[p.next.text] > above
+}
+
+// matched reads the right side of = or <-. It then binds the variables of the left side, which are in p.used[mark:].
+func (p *program) matched(operator string, mark int) Value {
+	pattern := slices.Clone(p.used[mark:])
+	p.used = p.used[:mark]
+	right := p.expression(precedence[operator] - 1)
+	p.used = append(p.used[:mark], pattern...)
+	p.bindPattern(mark)
+	return right
+}
+
 // operand reads an expression without binary operators. If the operand follows |>, piped holds the value piped into it.
 func (p *program) operand(piped []Value) Value {
 	first := p.next
@@ -245,7 +273,7 @@ func (p *program) operand(piped []Value) Value {
 	}
 	v := p.primary(piped)
 	// For a plain variable, keep the Source of the expression assigned to it, which says more than the variable's name.
-	if first.kind != nameToken && first.text != "@" || p.end > first.at+len(first.text) || v.Source == "" {
+	if !p.isVariable(first) || v.Source == "" {
 		v = p.located(v, first)
 	}
 	for {
@@ -268,6 +296,11 @@ func (p *program) operand(piped []Value) Value {
 	}
 }
 
+// isVariable reports whether the given token is a name, and nothing has been read after it.
+func (p *program) isVariable(first token) bool {
+	return first.kind == nameToken && p.end == first.at+len(first.text)
+}
+
 func (p *program) primary(piped []Value) Value {
 	t := p.advance()
 	switch {
@@ -287,9 +320,8 @@ func (p *program) primary(piped []Value) Value {
 		p.enclosed(t, ">>", p.arguments)
 	case "(":
 		results := p.block()
-		if p.close(t, ")"); len(results) == 1 {
-			return results[0]
-		}
+		p.close(t, ")")
+		return oneOrUnknown(results)
 	case "fn", "do":
 		p.block()
 		p.close(t, "end")
@@ -299,19 +331,25 @@ func (p *program) primary(piped []Value) Value {
 		}
 		p.expression(len(precedence))
 	case "@":
-		if p.next.kind != nameToken {
-			break
-		}
-		name := "@" + p.advance().text
-		if !p.seesArgument() {
-			return p.lookUp(name)
-		}
-		p.bind(name, oneOrUnknown(p.arguments()))
+		return p.attribute()
 	case "&":
 		p.expression(precedence["="])
 	case "!", "not", "-", "+", "^":
 		p.expression(len(precedence))
 	}
+	return Value{}
+}
+
+// attribute reads the use or the definition of a module attribute. The @ has already been consumed.
+func (p *program) attribute() Value {
+	if p.next.kind != nameToken {
+		return Value{}
+	}
+	name := "@" + p.advance().text
+	if !p.seesArgument() {
+		return p.lookUp(name)
+	}
+	p.bind(name, oneOrUnknown(p.arguments()))
 	return Value{}
 }
 
@@ -324,19 +362,21 @@ func oneOrUnknown(values []Value) Value {
 
 // seesArgument reports whether the next token begins the arguments of a call without parentheses.
 func (p *program) seesArgument() bool {
-	return p.next.spaced && !p.next.newLine && p.next.kind != endOfText &&
-		(p.next.kind != symbolToken || p.sees("[", "{", "%{", "%", "(", "<<", "@", "&", "!", "^", "fn") ||
-			p.sees("not") && !strings.HasPrefix(p.text[p.at:], " in "))
+	switch {
+	case !p.next.spaced, p.next.newLine, p.next.kind == endOfText:
+		return false
+	case p.next.kind != symbolToken:
+		return true
+	case p.sees("not"):
+		return !strings.HasPrefix(p.text[p.at:], " in ")
+	}
+	return p.sees("[", "{", "%{", "%", "(", "<<", "@", "&", "!", "^", "fn")
 }
 
 // name reads a module, a variable or a call.
 func (p *program) name(t token, args []Value) Value {
-	name := strings.TrimPrefix(t.text, "Elixir.")
-	head, _, _ := strings.Cut(name, ".")
-	if full := p.lookUp("alias " + head); full.Kind == Module {
-		name = full.Text + name[len(head):]
-	}
-	if initial, _ := utf8.DecodeRuneInString(name[strings.LastIndex(name, ".")+1:]); unicode.IsUpper(initial) {
+	name := p.expandAlias(t.text)
+	if initial, _ := utf8.DecodeRuneInString(lastPart(name)); unicode.IsUpper(initial) {
 		return p.module(name)
 	}
 	if name == "nil" || name == "true" || name == "false" {
@@ -350,16 +390,30 @@ func (p *program) name(t token, args []Value) Value {
 		p.inArgs = true
 		args = append(args, p.arguments()...)
 		p.inArgs = was
-	case args == nil && (p.inArgs || !p.sees("do")):
+	case args == nil && !p.seesDoBlock():
 		p.used = append(p.used, name)
 		return p.lookUp(name)
 	}
-	if open := p.next; !p.inArgs && p.accept("do") {
+	if p.seesDoBlock() {
+		open := p.advance()
 		defer p.close(open, "end")
 		return p.branches(p.block())
 	}
 	return p.function(name, args)
 }
+
+// expandAlias returns a name with the full name of its module, but without the prefix "Elixir.".
+func (p *program) expandAlias(name string) string {
+	name = strings.TrimPrefix(name, "Elixir.")
+	head, _, _ := strings.Cut(name, ".")
+	if full := p.lookUp("alias " + head); full.Kind == Module {
+		return full.Text + name[len(head):]
+	}
+	return name
+}
+
+// seesDoBlock reports whether the next token begins a do block that belongs to the current call.
+func (p *program) seesDoBlock() bool { return !p.inArgs && p.sees("do") }
 
 // module returns the Module value for name. For the form Cluster.Strategy.{Epmd, Gossip}, it returns a list of modules.
 func (p *program) module(name string) Value {
@@ -388,12 +442,17 @@ var (
 	needsEscape   = lazy.Regexp(`[^-\w.,=@:]`)
 )
 
+// canInterpolate reports whether the text of v can be inserted into the source of a literal as it is.
+func canInterpolate(v Value) bool {
+	return v.isScalar() && !v.Is("nil") && !needsEscape().MatchString(v.Text)
+}
+
 // literal evaluates a literal, and interpolates the variables whose values are known.
 func (p *program) literal(text string) Value {
 	env := ""
 	v := literal(interpolation().ReplaceAllStringFunc(text, func(part string) string {
 		v := p.lookUp(part[2 : len(part)-1])
-		if !v.isScalar() || v.Is("nil") || needsEscape().MatchString(v.Text) || !p.afford(Value{Env: env}) {
+		if !canInterpolate(v) || !p.afford(Value{Env: env}) {
 			return part
 		}
 		env = joinEnv(env, v.Env)

@@ -1,6 +1,7 @@
 package elixir
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"time"
@@ -23,26 +24,13 @@ func (p *parser) sigil() any {
 	if m == nil {
 		p.fail("want a sigil such as ~D[2026-01-02] after ~")
 	}
-	end := closing[m[2]]
-	if end == "" {
-		end = m[2]
-	}
 	p.at += len(m[0])
-	begin := p.at
-	for !strings.HasPrefix(p.text[p.at:], end) {
-		if strings.HasPrefix(p.text[p.at:], `\`) {
-			p.at++
-		}
-		if p.at++; p.at >= len(p.text) {
-			p.fail("no closing %s for the sigil ~%s", end, m[1])
-		}
-	}
-	text := p.text[begin:p.at]
-	p.at++
-	if name := m[1]; name == strings.ToLower(name) {
+	name, open := m[1], m[2]
+	text := p.sigilText(name, cmp.Or(closing[open], open))
+	if name == strings.ToLower(name) {
 		text = p.unescape(text)
 	}
-	switch m[1] {
+	switch name {
 	case "s", "S":
 		return []byte(text)
 	case "c", "C":
@@ -50,7 +38,24 @@ func (p *parser) sigil() any {
 	case "w", "W":
 		return p.words(text)
 	}
-	return p.date(m[1], text)
+	return p.date(name, text)
+}
+
+// sigilText reads the text of a sigil, and consumes its closing delimiter.
+func (p *parser) sigilText(name, end string) string {
+	begin := p.at
+	for !strings.HasPrefix(p.text[p.at:], end) {
+		if strings.HasPrefix(p.text[p.at:], `\`) {
+			p.at++
+		}
+		p.at++
+		if p.at >= len(p.text) {
+			p.fail("no closing %s for the sigil ~%s", end, name)
+		}
+	}
+	text := p.text[begin:p.at]
+	p.at++
+	return text
 }
 
 // modifier matches the letter after a ~w sigil that selects the type of the words: atoms, charlists or strings.

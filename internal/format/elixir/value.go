@@ -110,7 +110,7 @@ func oneOf(values ...Value) Value {
 
 // fromEnv returns the Value for an expression that reads the environment variable name, with fallback as its default.
 func fromEnv(name string, fallback Value) Value {
-	if fallback.Is("nil") || fallback.Is("ignore") || fallback.Kind == String && fallback.Text == "" {
+	if fallback.meansUnset() {
 		return Value{Env: name}
 	}
 	if fallback.Kind == Unknown && fallback.Env == "" {
@@ -120,9 +120,20 @@ func fromEnv(name string, fallback Value) Value {
 	return fallback
 }
 
+// meansUnset reports whether v is a default that only stands for a missing value.
+func (v Value) meansUnset() bool {
+	if v.Kind == String {
+		return v.Text == ""
+	}
+	return v.Is("nil") || v.Is("ignore")
+}
+
 func joinEnv(a, b string) string {
-	if a == "" || b == "" || a == b {
-		return max(a, b)
+	if a == "" || a == b {
+		return b
+	}
+	if b == "" {
+		return a
 	}
 	return a + " or " + b
 }

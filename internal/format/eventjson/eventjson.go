@@ -129,7 +129,11 @@ func New(self string, ev events.Event) Event {
 		e.setReason(ev.Reason)
 	case events.Problem:
 		e = New("", ev.Decision)
-		e.ID, e.Problem, e.Level, e.Cause, e.Remedy = ev.ID, ev.Type, ev.Level, ev.Cause, ev.Remedy
+		e.ID = ev.ID
+		e.Problem = ev.Type
+		e.Level = ev.Level
+		e.Cause = ev.Cause
+		e.Remedy = ev.Remedy
 	case events.StrategyFailed:
 		set(StrategyFailed, ev.Seq, ev.Time)
 		e.Source = ev.Source
@@ -140,7 +144,8 @@ func New(self string, ev events.Event) Event {
 		e.Source = ev.Source
 		e.Text = "Discovery has recovered for topology " + ev.Source
 	}
-	if e.Self = self; self != "" && e.Node == "" && e.Text != "" {
+	e.Self = self
+	if self != "" && e.Node == "" && e.Text != "" {
 		e.Text += " (reported by " + self + ")"
 	}
 	return e
@@ -152,7 +157,10 @@ func (e Event) Select(isSelected func(name string) bool) (Event, bool) {
 	if IsProblem(e.Kind) && !isSelected(e.Name) {
 		e.Name = e.Kind
 	}
-	return e, isSelected(e.Name) || e.Level == "bad" && isSelected(BadProblem)
+	if isSelected(e.Name) {
+		return e, true
+	}
+	return e, e.Level == "bad" && isSelected(BadProblem)
 }
 
 func (e *Event) setReason(reason string) {

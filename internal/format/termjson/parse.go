@@ -68,7 +68,8 @@ func (p *parser) value() (any, error) {
 	case json.Number:
 		return number(t)
 	case json.Delim:
-		if p.depth++; p.depth > maxDepth {
+		p.depth++
+		if p.depth > maxDepth {
 			return nil, fmt.Errorf("nested deeper than %d levels", maxDepth)
 		}
 		defer func() { p.depth-- }()
@@ -107,7 +108,8 @@ func (p *parser) array() (any, error) {
 
 func (p *parser) object() (any, error) {
 	m := etf.Map{}
-	seen, first := map[string]bool{}, ""
+	seen := map[string]bool{}
+	first := "" // the name of the first member
 	for p.dec.More() {
 		token, err := p.dec.Token()
 		if err != nil {
@@ -117,7 +119,8 @@ func (p *parser) object() (any, error) {
 		if seen[name] {
 			return nil, fmt.Errorf("duplicate name %q", name)
 		}
-		if seen[name] = true; len(seen) == 1 {
+		seen[name] = true
+		if len(m) == 0 {
 			first = name
 		}
 		value, err := p.value()
@@ -133,7 +136,7 @@ func (p *parser) object() (any, error) {
 	if _, err := p.dec.Token(); err != nil { // the closing brace
 		return nil, err
 	}
-	if len(m) > 0 && strings.HasPrefix(first, "$") {
+	if strings.HasPrefix(first, "$") {
 		return untag(first, m)
 	}
 	return m, nil

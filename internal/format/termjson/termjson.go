@@ -109,12 +109,19 @@ func (e Encoder) list(dst []byte, l etf.List) []byte {
 // printable returns the text of a list if all elements are printable characters.
 func printable(l etf.List) (string, bool) {
 	for _, elem := range l {
-		c, ok := elem.(int64)
-		if !ok || c > utf8.MaxRune || !strconv.IsPrint(rune(c)) && c != '\n' && c != '\t' && c != '\r' {
+		if c, ok := elem.(int64); !ok || !isPrintable(c) {
 			return "", false
 		}
 	}
 	return etf.Text(l)
+}
+
+func isPrintable(c int64) bool {
+	switch c {
+	case '\n', '\t', '\r':
+		return true
+	}
+	return c <= utf8.MaxRune && strconv.IsPrint(rune(c))
 }
 
 func (e Encoder) array(dst []byte, elems []any) []byte {
@@ -137,7 +144,8 @@ func (e Encoder) object(dst []byte, m etf.Map) []byte {
 		if !ok || seen[key] {
 			return pairs(dst, m)
 		}
-		keys[i], seen[key] = key, true
+		keys[i] = key
+		seen[key] = true
 	}
 	dst = append(dst, '{')
 	for i, p := range m {
