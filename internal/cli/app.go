@@ -157,13 +157,18 @@ func Takes(what string, least, most int) cobra.PositionalArgs {
 			return Usagef("no %s given", missing)
 		case most >= 0 && len(args) > most:
 			err := Usagef("unexpected argument %q", args[most])
-			if ext := filepath.Ext(args[most]); (ext == ".yaml" || ext == ".yml") && showsFlag(cmd, "config") {
+			if isYAMLFile(args[most]) && showsFlag(cmd, "config") {
 				return WithHint(err, "use -f %s", args[most])
 			}
 			return err
 		}
 		return nil
 	}
+}
+
+func isYAMLFile(path string) bool {
+	ext := filepath.Ext(path)
+	return ext == ".yaml" || ext == ".yml"
 }
 
 // Group adds subcommands to cmd, which prints its help when it is run alone.

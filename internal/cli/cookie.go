@@ -65,12 +65,22 @@ func (a *App) CookieFile(path string) (string, error) {
 	if err != nil {
 		return "", Usagef("cookie file: %w", err)
 	}
-	info, err := os.Stat(path)
-	isReadable := err == nil && runtime.GOOS != "windows" && info.Mode().IsRegular() && info.Mode().Perm()&0o077 != 0
-	if isReadable && !isReleaseCookie(path) {
+	if othersCanRead(path) && !isReleaseCookie(path) {
 		a.warnOnce("other users can read the cookie in %s: run chmod 600 %s", path, path)
 	}
 	return text, a.checkCookie(text, "the cookie in "+path)
+}
+
+// othersCanRead reports whether a regular file has permissions for other users than its owner.
+func othersCanRead(path string) bool {
+	if runtime.GOOS == "windows" { // permission bits mean nothing there
+		return false
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return false
+	}
+	return info.Mode().IsRegular() && info.Mode().Perm()&0o077 != 0
 }
 
 // isReleaseCookie reports whether path names the file releases/COOKIE.

@@ -176,49 +176,50 @@ func bindEnv(fs *pflag.FlagSet, lookup func(string) (string, bool)) error {
 	var firstErr error
 	fs.VisitAll(func(f *pflag.Flag) {
 		conflict := slices.IndexFunc(conflicts[f.Name], func(other string) bool { return given[other] })
-		if given[f.Name] && conflict >= 0 {
+		switch {
+		case given[f.Name] && conflict >= 0:
 			firstErr = cmp.Or(firstErr, Usagef("--%s and --%s can't be combined", f.Name, conflicts[f.Name][conflict]))
-		}
-		if given[f.Name] || conflict >= 0 || !HasEnv(f) {
-			return
-		}
-		for _, name := range []string{EnvName(f.Name), erlangVariables[f.Name]} {
-			text, _ := lookup(name)
-			if f.Name != "cookie" { // as with erl -setcookie, a trailing newline is part of the cookie
-				text = strings.TrimRight(text, "\r\n")
-			}
-			if text == "" || isServiceVariable(name, text) {
-				continue
-			}
-			if err := fs.Set(f.Name, text); err != nil {
-				firstErr = cmp.Or(firstErr, invalidValue(name, f, text, err))
-			}
-			Annotate(fs, f.Name, fromEnv, name)
-			return
+		case given[f.Name], conflict >= 0: // the command line overrides the variable
+		case HasEnv(f):
+			firstErr = cmp.Or(firstErr, setFromEnv(fs, f, lookup))
 		}
 	})
 	return firstErr
 }
 
+// setFromEnv sets a flag from the first of its variables that has a value.
+func setFromEnv(fs *pflag.FlagSet, f *pflag.Flag, lookup func(string) (string, bool)) error {
+	for _, name := range []string{EnvName(f.Name), erlangVariables[f.Name]} {
+		text, _ := lookup(name)
+		if f.Name != "cookie" { // as with erl -setcookie, a trailing newline is part of the cookie
+			text = strings.TrimRight(text, "\r\n")
+		}
+		if text == "" || isServiceVariable(name, text) {
+			continue
+		}
+		Annotate(fs, f.Name, fromEnv, name)
+		if err := fs.Set(f.Name, text); err != nil {
+			return invalidValue(name, f, text, err)
+		}
+		return nil
+	}
+	return nil
+}
+
 // misspelled returns a warning for each variable in environ that looks like a misspelled GONODE_ variable. The valid
 // names come from the flags of root and its subcommands.
 func misspelled(root *cobra.Command, environ []string) []string {
-	var known []string
-	var add func(*cobra.Command)
-	add = func(cmd *cobra.Command) {
-		cmd.Flags().VisitAll(func(f *pflag.Flag) { known = append(known, strings.TrimPrefix(EnvName(f.Name), envPrefix)) })
-		for _, c := range cmd.Commands() {
-			add(c)
-		}
-	}
-	add(root)
+	known := variablesOf(root)
 	slices.Sort(known)
 	var warnings []string
 	for _, variable := range environ {
 		name, value, _ := strings.Cut(variable, "=")
 		word, isOurs := strings.CutPrefix(name, envPrefix)
+		if !isOurs || value == "" || slices.Contains(known, word) {
+			continue
+		}
 		isForHook := strings.HasPrefix(word, "EVENT") // gonode sets these for hooks, e.g. GONODE_EVENT_NODE
-		if !isOurs || value == "" || isForHook || slices.Contains(known, word) || isServiceVariable(name, value) {
+		if isForHook || isServiceVariable(name, value) {
 			continue
 		}
 		if near := nearest.Typo(word, known); near != "" {
@@ -226,6 +227,16 @@ func misspelled(root *cobra.Command, environ []string) []string {
 		}
 	}
 	return warnings
+}
+
+// variablesOf returns the variables for the flags of cmd and its subcommands, without envPrefix.
+func variablesOf(cmd *cobra.Command) []string {
+	var words []string
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { words = append(words, strings.TrimPrefix(EnvName(f.Name), envPrefix)) })
+	for _, sub := range cmd.Commands() {
+		words = append(words, variablesOf(sub)...)
+	}
+	return words
 }
 
 // isServiceVariable reports whether Kubernetes set a variable because the namespace has a service whose name begins

@@ -27,15 +27,22 @@ const inGroup = "gonode_group"
 // GroupFlags divides the flags in fs into sections. Flags that are in no group come last.
 func GroupFlags(fs *pflag.FlagSet, groups ...FlagGroup) {
 	for i, g := range groups {
-		for j, name := range g.Flags {
-			prefix, isPattern := strings.CutSuffix(name, "*")
+		for j, pattern := range g.Flags {
 			fs.VisitAll(func(f *pflag.Flag) {
-				if f.Name == name || isPattern && strings.HasPrefix(f.Name, prefix) {
+				if matchesFlag(pattern, f.Name) {
 					Annotate(fs, f.Name, inGroup, fmt.Sprintf("%02d %02d", i, j), g.Title)
 				}
 			})
 		}
 	}
+}
+
+// matchesFlag reports whether an item of FlagGroup.Flags matches a flag's name.
+func matchesFlag(pattern, name string) bool {
+	if prefix, ok := strings.CutSuffix(pattern, "*"); ok {
+		return strings.HasPrefix(name, prefix)
+	}
+	return name == pattern
 }
 
 // setHelp replaces cobra's layout of descriptions and flags.
@@ -66,20 +73,9 @@ func usage(cmd *cobra.Command) string {
 	if cmd.HasExample() {
 		fmt.Fprintf(&b, "\nExamples:\n%s\n", cmd.Example)
 	}
-	var rows, topics []helpRow
-	for _, g := range append(slices.Clone(cmd.Groups()), &cobra.Group{Title: "Available Commands:"}) {
-		for _, sub := range cmd.Commands() {
-			if sub.GroupID == g.ID && (sub.IsAvailableCommand() || sub.Name() == "help") {
-				rows = append(rows, helpRow{g.Title, sub.Name(), sub.Short})
-			}
-		}
-	}
-	for _, sub := range cmd.Commands() {
-		if sub.IsAdditionalHelpTopicCommand() {
-			topics = append(topics, helpRow{"Additional help topics:", sub.CommandPath(), sub.Short})
-		}
-	}
-	b.WriteString(table(rows) + table(flagRows(cmd.Flags())) + table(topics))
+	b.WriteString(table(commandRows(cmd)))
+	b.WriteString(table(flagRows(cmd.Flags())))
+	b.WriteString(table(topicRows(cmd)))
 	if cmd.HasAvailableSubCommands() {
 		fmt.Fprintf(&b, "\nUse \"%s [command] --help\" for more information about a command.\n", cmd.CommandPath())
 	}
@@ -88,6 +84,33 @@ func usage(cmd *cobra.Command) string {
 
 // helpRow is a command or a flag in the help.
 type helpRow struct{ section, name, text string }
+
+// commandRows returns the subcommands, ordered by their groups.
+func commandRows(cmd *cobra.Command) []helpRow {
+	var rows []helpRow
+	ungrouped := &cobra.Group{Title: "Available Commands:"}
+	for _, g := range append(slices.Clone(cmd.Groups()), ungrouped) {
+		for _, sub := range cmd.Commands() {
+			if sub.GroupID != g.ID {
+				continue
+			}
+			if sub.IsAvailableCommand() || sub.Name() == "help" {
+				rows = append(rows, helpRow{g.Title, sub.Name(), sub.Short})
+			}
+		}
+	}
+	return rows
+}
+
+func topicRows(cmd *cobra.Command) []helpRow {
+	var rows []helpRow
+	for _, sub := range cmd.Commands() {
+		if sub.IsAdditionalHelpTopicCommand() {
+			rows = append(rows, helpRow{"Additional help topics:", sub.CommandPath(), sub.Short})
+		}
+	}
+	return rows
+}
 
 // flagRows returns the visible flags, ordered by their groups.
 func flagRows(fs *pflag.FlagSet) []helpRow {
@@ -163,7 +186,9 @@ func reflow(text string) string {
 			paragraph += " " + line
 			continue
 		}
-		lines, paragraph = append(append(lines, wrap(paragraph, helpWidth)...), line), ""
+		lines = append(lines, wrap(paragraph, helpWidth)...)
+		lines = append(lines, line)
+		paragraph = ""
 	}
 	return strings.Join(append(lines, wrap(paragraph, helpWidth)...), "\n")
 }

@@ -47,9 +47,15 @@ func FullNames(target string) []string {
 
 // Matches reports whether target refers to the node with the given full name.
 func Matches(target, name string) bool {
+	if target == name {
+		return true
+	}
 	host, ok := strings.CutPrefix(name, target+"@")
+	if !ok {
+		return false
+	}
 	machine, _ := os.Hostname()
-	return target == name || ok && (slices.Contains(FullNames(target), name) || addsDomain(host, machine))
+	return slices.Contains(FullNames(target), name) || addsDomain(host, machine)
 }
 
 // addsDomain reports whether host is the name of a machine that has no domain, followed by one. On such a machine, erl -name

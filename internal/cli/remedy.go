@@ -42,7 +42,8 @@ func (a *App) describe(err error) (line, hint string) {
 	}
 	if e, ok := errors.AsType[dist.NameError](err); ok && a.hasFlag("name") {
 		if cause, name, ok := strings.Cut(e.Error(), ": rename this node to "); ok { // from dist.CompareNames
-			line, hint = strings.Replace(line, e.Error(), cause, 1), "use --name "+name
+			line = strings.Replace(line, e.Error(), cause, 1)
+			hint = "use --name " + name
 		}
 	}
 	return line, cmp.Or(hintOf(err), a.remedy(err, hint))
@@ -70,13 +71,28 @@ func (a *App) remedy(err error, general string) string {
 	if !ok {
 		return general
 	}
-	if e, ok := errors.AsType[*epmd.Error](err); ok && (e.Reason == epmd.ReasonNoServer || e.Reason == epmd.ReasonNotFound) {
+	if mayRunWithoutEPMD(err) {
 		return general + a.withoutEPMD()
 	}
-	if a.Name == "" && (failed.Stage == node.StageConnect || isTimeout(err) || syserr.Is(err, handshake.ErrTimeout, handshake.ErrHangup)) {
+	hasDoctor := a.Name == "" // other programs have no such command
+	if hasDoctor && hasUnknownCause(err, failed.Stage) {
 		return general + "; to find the cause, run gonode doctor " + failed.Node
 	}
 	return general
+}
+
+// mayRunWithoutEPMD reports whether err is what a node that doesn't use epmd would cause.
+func mayRunWithoutEPMD(err error) bool {
+	e, ok := errors.AsType[*epmd.Error](err)
+	if !ok {
+		return false
+	}
+	return e.Reason == epmd.ReasonNoServer || e.Reason == epmd.ReasonNotFound
+}
+
+// hasUnknownCause reports whether a connection has failed without any explanation from the other side.
+func hasUnknownCause(err error, stage node.Stage) bool {
+	return stage == node.StageConnect || isTimeout(err) || syserr.Is(err, handshake.ErrTimeout, handshake.ErrHangup)
 }
 
 // withoutEPMD returns a sentence that explains how the running command can connect to a node that doesn't use epmd.

@@ -48,14 +48,12 @@ func newTerminalHandler(w io.Writer, level slog.Leveler, color bool) slog.Handle
 // simplify strips r of the attributes that aren't shown on a terminal. It also removes the "hint" attribute and returns
 // its value.
 func simplify(r *slog.Record, keepDetails bool) (hint string) {
-	details := routineDetails[r.Message]
 	var attrs []slog.Attr
 	r.Attrs(func(a slog.Attr) bool {
-		isRoutine := slices.Contains(details, a.Key) || details != nil && a.Equal(slog.Bool("hidden", false))
 		switch {
 		case a.Key == "hint":
 			hint = a.Value.Resolve().String()
-		case isRoutine && !keepDetails:
+		case !keepDetails && isRoutine(r.Message, a):
 		case a.Key == "peer" && len(attrs) > 0 && attrs[len(attrs)-1].String() == "node="+a.Value.String():
 			attrs[len(attrs)-1] = a // node and peer have the same value, so keep only peer
 		default:
@@ -66,6 +64,15 @@ func simplify(r *slog.Record, keepDetails bool) (hint string) {
 	*r = slog.NewRecord(r.Time, r.Level, r.Message, r.PC)
 	r.AddAttrs(attrs...)
 	return hint
+}
+
+// isRoutine reports whether an attribute of a message is one of its routineDetails, or only says that a node isn't hidden.
+func isRoutine(message string, a slog.Attr) bool {
+	details, ok := routineDetails[message]
+	if !ok {
+		return false
+	}
+	return slices.Contains(details, a.Key) || a.Equal(slog.Bool("hidden", false))
 }
 
 // indented indents all but the first line of text. It also replaces control characters, because the text may come from

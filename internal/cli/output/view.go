@@ -108,27 +108,11 @@ type cell struct {
 func (s *Stream[T]) table(items []T) error {
 	var rows [][]cell
 	if s.widths == nil {
-		s.columns = slices.DeleteFunc(s.columns, func(c Column[T]) bool {
-			return c.Optional && s.p.Terminal && !slices.ContainsFunc(items, func(item T) bool { return c.Cell(item) != "" })
-		})
-		s.widths = make([]int, len(s.columns))
-		var header []cell
-		for _, c := range s.columns {
-			header = append(header, cell{c.Head, Strong})
-		}
-		rows = append(rows, header)
+		s.chooseColumns(items)
+		rows = append(rows, s.header())
 	}
 	for _, item := range items {
-		var row []cell
-		for _, c := range s.columns {
-			text := cmp.Or(printable(c.Cell(item)), "-") // never leave a cell empty, so that scripts can split rows at spaces
-			style := Plain
-			if c.Style != nil {
-				style = c.Style(item)
-			}
-			row = append(row, cell{text, style})
-		}
-		rows = append(rows, row)
+		rows = append(rows, s.row(item))
 	}
 	for _, row := range rows {
 		for i, c := range row {
@@ -137,20 +121,57 @@ func (s *Stream[T]) table(items []T) error {
 	}
 	var b strings.Builder
 	for _, row := range rows {
-		for i, c := range row {
-			padding := strings.Repeat(" ", s.widths[i]-utf8.RuneCountInString(c.text))
-			if i > 0 {
-				b.WriteString("  ")
-			}
-			if s.columns[i].Right {
-				b.WriteString(padding)
-			}
-			b.WriteString(s.p.Paint(c.style, c.text))
-			if !s.columns[i].Right && i < len(row)-1 {
-				b.WriteString(padding)
-			}
-		}
-		b.WriteByte('\n')
+		s.writeRow(&b, row)
 	}
 	return s.p.write(b.String())
+}
+
+// chooseColumns removes the optional columns that are empty for all items, if the output is a terminal.
+func (s *Stream[T]) chooseColumns(items []T) {
+	if s.p.Terminal {
+		s.columns = slices.DeleteFunc(s.columns, func(c Column[T]) bool {
+			return c.Optional && !slices.ContainsFunc(items, func(item T) bool { return c.Cell(item) != "" })
+		})
+	}
+	s.widths = make([]int, len(s.columns))
+}
+
+func (s *Stream[T]) header() []cell {
+	var header []cell
+	for _, c := range s.columns {
+		header = append(header, cell{c.Head, Strong})
+	}
+	return header
+}
+
+func (s *Stream[T]) row(item T) []cell {
+	var row []cell
+	for _, c := range s.columns {
+		text := cmp.Or(printable(c.Cell(item)), "-") // never leave a cell empty, so that scripts can split rows at spaces
+		style := Plain
+		if c.Style != nil {
+			style = c.Style(item)
+		}
+		row = append(row, cell{text, style})
+	}
+	return row
+}
+
+func (s *Stream[T]) writeRow(b *strings.Builder, row []cell) {
+	for i, c := range row {
+		if i > 0 {
+			b.WriteString("  ")
+		}
+		text := s.p.Paint(c.style, c.text)
+		padding := strings.Repeat(" ", s.widths[i]-utf8.RuneCountInString(c.text))
+		switch {
+		case s.columns[i].Right:
+			b.WriteString(padding + text)
+		case i == len(row)-1:
+			b.WriteString(text)
+		default:
+			b.WriteString(text + padding)
+		}
+	}
+	b.WriteByte('\n')
 }
