@@ -44,9 +44,12 @@ func epmdNamesCommand(a *cli.App) *cobra.Command {
 		Example: "  gonode epmd names\n  gonode epmd names db1.example.org -o json",
 		Args:    cli.Takes("HOST", 0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			host := append(args, "localhost")[0]
-			if _, host, isNode := strings.Cut(host, "@"); isNode {
-				return cli.WithHint(cli.Usagef("%q is a node, not a host", args[0]), "use %s", host)
+			host := "localhost"
+			if len(args) > 0 {
+				host = args[0]
+			}
+			if _, hostPart, isNode := strings.Cut(host, "@"); isNode {
+				return cli.WithHint(cli.Usagef("%q is a node, not a host", host), "use %s", hostPart)
 			}
 			done := a.Busy("querying epmd on %s", host)
 			client := epmd.Client{Port: port.Port, Timeout: timeout}

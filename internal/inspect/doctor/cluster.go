@@ -84,23 +84,8 @@ func describeFullMesh(nodes []string) string {
 
 // explainGap returns the reason why two nodes aren't connected.
 func (d *Doctor) explainGap(ctx context.Context, a, b *health.Node, via map[string]*survey.Survey) Finding {
-	text := fmt.Sprintf("%s and %s aren't connected", a.Name, b.Name)
-	fail := func(cause, why, fix string) Finding {
-		return bad("mesh", a.Name+" "+b.Name, cause, text+": "+why, fix)
-	}
-	own, other := a.Scan.Settings, b.Scan.Settings
-	older, newer := a, b
-	if atoi(older.Scan.Release) > atoi(newer.Scan.Release) {
-		older, newer = newer, older
-	}
-	incompatible := form.Incompatible(atoi(older.Scan.Release), atoi(newer.Scan.Release))
-	switch {
-	case incompatible != "":
-		return fail(causeFlags, incompatible, "upgrade "+older.Name+" to OTP 24 or later")
-	case dist.CompareNames(a.Name, b.Name) != nil:
-		return fail(causeNameForm, "one has a long name, the other a short one", "start both with erl -name, or both with -sname")
-	case own.Cookie != 0 && other.Cookie != 0 && own.Cookie != other.Cookie:
-		return fail(causeCookie, form.DifferentCookies, "set the same cookie for both: erl -setcookie, ~/.erlang.cookie")
+	if f, found := findMismatch(a, b); found {
+		return f
 	}
 	network := "each can reach the other, but neither has reconnected since the connection was lost"
 	for _, pair := range [][2]string{{a.Name, b.Name}, {b.Name, a.Name}} {
@@ -109,20 +94,52 @@ func (d *Doctor) explainGap(ctx context.Context, a, b *health.Node, via map[stri
 		if err != nil { // Go nodes can't run the check
 			network = "no cause was found, but it couldn't be checked whether " + from + " can reach " + to
 		}
-		switch why := "on " + from + ", " + failure.Reason; failure.Step {
+		why := "on " + from + ", " + failure.Reason
+		switch failure.Step {
 		case evaluate.StepAddress, evaluate.StepEPMD:
-			return fail(causeDNS, why, "correct /etc/hosts, the DNS or ERL_EPMD_PORT of "+from)
+			return gapFinding(a, b, causeDNS, why, "correct /etc/hosts, the DNS or ERL_EPMD_PORT of "+from)
 		case evaluate.StepPort:
-			return fail(causePortFiltered, why, "allow connections from the host of "+from+" to that port in the firewall")
+			return gapFinding(a, b, causePortFiltered, why, "allow connections from the host of "+from+" to that port in the firewall")
 		}
 	}
-	if own.NoConnectAll || other.NoConnectAll {
-		f := fail(causeConnectAll, "one was started with -connect_all false, so other nodes don't connect to it automatically",
+	if a.Scan.Settings.NoConnectAll || b.Scan.Settings.NoConnectAll {
+		f := gapFinding(a, b, causeConnectAll,
+			"one was started with -connect_all false, so other nodes don't connect to it automatically",
 			"if they should be connected, restart that node without the flag, or run net_kernel:connect_node('"+b.Name+"') on "+a.Name)
 		f.Level = LevelNote
 		return f
 	}
-	return fail(causeMeshHole, network, howToConnect(a, b))
+	return gapFinding(a, b, causeMeshHole, network, howToConnect(a, b))
+}
+
+// findMismatch looks for a difference between two nodes that makes them refuse each other.
+func findMismatch(a, b *health.Node) (f Finding, found bool) {
+	older, newer := a, b
+	if release(older) > release(newer) {
+		older, newer = newer, older
+	}
+	if why := form.Incompatible(release(older), release(newer)); why != "" {
+		return gapFinding(a, b, causeFlags, why, "upgrade "+older.Name+" to OTP 24 or later"), true
+	}
+	if dist.CompareNames(a.Name, b.Name) != nil {
+		const fix = "start both with erl -name, or both with -sname"
+		return gapFinding(a, b, causeNameForm, "one has a long name, the other a short one", fix), true
+	}
+	if cookiesDiffer(a.Scan.Settings, b.Scan.Settings) {
+		const fix = "set the same cookie for both: erl -setcookie, ~/.erlang.cookie"
+		return gapFinding(a, b, causeCookie, form.DifferentCookies, fix), true
+	}
+	return Finding{}, false
+}
+
+// cookiesDiffer reports whether both cookies are known, and differ.
+func cookiesDiffer(a, b health.Settings) bool {
+	return a.Cookie != 0 && b.Cookie != 0 && a.Cookie != b.Cookie
+}
+
+func gapFinding(a, b *health.Node, cause, why, fix string) Finding {
+	text := fmt.Sprintf("%s and %s aren't connected: %s", a.Name, b.Name, why)
+	return bad("mesh", a.Name+" "+b.Name, cause, text, fix)
 }
 
 // howToConnect returns the remedy for two nodes that aren't connected, although nothing is known to prevent it.
@@ -137,7 +154,8 @@ func howToConnect(a, b *health.Node) string {
 		"gonode run --form does this automatically"
 }
 
-func atoi(s string) int {
-	n, _ := strconv.Atoi(s) // 0 if the release is unknown
-	return n
+// release returns a node's OTP release, or 0 if it is unknown.
+func release(n *health.Node) int {
+	number, _ := strconv.Atoi(n.Scan.Release)
+	return number
 }

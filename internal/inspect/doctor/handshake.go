@@ -28,7 +28,8 @@ func (d *Doctor) handshake(ctx context.Context, target string, nc net.Conn) Find
 	if d.Unnamed && visitor.NeedsOwnName(err) {
 		if again, failed := d.connect(ctx, address); failed == nil {
 			named := *d
-			named.Self, named.Unnamed = visitor.RandomName(target), false
+			named.Self = visitor.RandomName(target)
+			named.Unnamed = false
 			return named.handshake(ctx, target, again)
 		}
 	}
@@ -108,7 +109,9 @@ func (d *Doctor) wrongName(ctx context.Context, target, actual string, err error
 	}
 	f.Text = fmt.Sprintf("the node there is %s, not %s", actual, target)
 	if dist.LongName(actual) != dist.LongName(target) {
-		f.Cause, f.Text, f.Fix = causeNameForm, fmt.Sprintf("the node is %s, a %s, not %s", actual, nameForm(actual), target), "use that name"
+		f.Cause = causeNameForm
+		f.Text = fmt.Sprintf("the node is %s, a %s, not %s", actual, nameForm(actual), target)
+		f.Fix = "use that name"
 	}
 	if _, _, unknown := d.lookup(ctx, host); unknown != nil {
 		f.Fix = host + " has no address here: change the node's full name to " + target +
@@ -127,9 +130,16 @@ func (d *Doctor) speaksTLS(ctx context.Context, address string) bool {
 	}
 	defer nc.Close()
 	err = tls.Client(nc, &tls.Config{InsecureSkipVerify: true}).HandshakeContext(ctx)
-	_, alert := errors.AsType[tls.AlertError](err)
+	return err == nil || isAlert(err)
+}
+
+// isAlert reports whether a TLS handshake has failed with an alert from either side.
+func isAlert(err error) bool {
+	if _, ok := errors.AsType[tls.AlertError](err); ok {
+		return true
+	}
 	op, ok := errors.AsType[*net.OpError](err)
-	return err == nil || alert || ok && op.Op == "remote error" // crypto/tls reports the peer's alerts this way
+	return ok && op.Op == "remote error" // crypto/tls reports the peer's alerts this way
 }
 
 // speaksPlain reports whether the program at address responds to a distribution handshake without TLS.

@@ -63,7 +63,13 @@ func (d *Doctor) hostname(ctx context.Context) Finding {
 // isSelfRemote reports whether the host in d.Self is something other than localhost or a loopback address.
 func (d *Doctor) isSelfRemote() bool {
 	_, host, err := dist.ParseName(d.Self)
-	return err == nil && host != "localhost" && (net.ParseIP(host) == nil || notLoopback(host))
+	if err != nil {
+		return false
+	}
+	if ip := net.ParseIP(host); ip != nil {
+		return !ip.IsLoopback()
+	}
+	return host != "localhost"
 }
 
 func notLoopback(address string) bool {

@@ -22,49 +22,62 @@ import (
 // Path checks each step of connecting to a node, and stops at the first failure. The Subject of the last finding is the
 // node's actual name, which may differ from target.
 func (d *Doctor) Path(ctx context.Context, target string) []Finding {
-	var all []Finding
-	add := func(f Finding) bool {
-		all = append(all, f)
-		return f.Level != LevelBad
-	}
 	alive, host, err := dist.ParseName(target)
 	if err != nil {
-		add(bad("name", target, causeNameForm, err.Error(), "node names have the form name@host").because(err))
+		return []Finding{bad("name", target, causeNameForm, err.Error(), "node names have the form name@host").because(err)}
+	}
+	f := d.compareNames(target)
+	all := []Finding{f}
+	if f.Level == LevelBad {
 		return all
 	}
-	if !add(d.compareNames(target)) {
-		return all
-	}
+
 	addresses, f := d.resolve(ctx, target, host)
-	if !add(f) {
+	all = append(all, f)
+	if f.Level == LevelBad {
 		return all
 	}
+
 	port := d.NodePort
 	if port == 0 {
-		if port, f = d.lookupPort(ctx, target, alive, host, addresses); !add(f) {
+		port, f = d.lookupPort(ctx, target, alive, host, addresses)
+		all = append(all, f)
+		if f.Level == LevelBad {
 			return all
 		}
 	}
+
 	address := net.JoinHostPort(host, strconv.Itoa(int(port)))
 	nc, f := d.dial(ctx, target, address)
-	if !add(f) {
+	all = append(all, f)
+	if f.Level == LevelBad {
 		return all
 	}
-	f = d.handshake(ctx, target, nc)
-	if own := d.actualName(target, f.Err); own != target {
-		if nc, f = d.dial(ctx, own, address); f.Level != LevelBad {
-			f = d.handshake(ctx, own, nc)
-		}
+	return append(all, d.handshakeWithActualName(ctx, target, address, nc))
+}
+
+// handshakeWithActualName runs a handshake on nc. If that reveals the node's actual name, it connects again with that name.
+func (d *Doctor) handshakeWithActualName(ctx context.Context, target, address string, nc net.Conn) Finding {
+	f := d.handshake(ctx, target, nc)
+	actual := d.actualName(target, f.Err)
+	if actual == target {
+		return f
 	}
-	add(f)
-	return all
+	nc, f = d.dial(ctx, actual, address)
+	if f.Level == LevelBad {
+		return f
+	}
+	return d.handshake(ctx, actual, nc)
 }
 
 // actualName extracts the node's real name from a handshake error, or else returns target. With --port, target may name
 // a host that only forwards the port, so the node's real name can have a different host part.
 func (d *Doctor) actualName(target string, err error) string {
 	e, failed := errors.AsType[*handshake.Error](err)
-	if !failed || !e.Same || d.NodePort == 0 || !d.Unnamed && dist.CompareNames(d.Self, e.Other) != nil {
+	if !failed || !e.Same || d.NodePort == 0 {
+		return target
+	}
+	if !d.Unnamed && dist.CompareNames(d.Self, e.Other) != nil { // the user's name for us is of the other kind
 		return target
 	}
 	return e.Other
@@ -187,7 +200,7 @@ func (d *Doctor) notRegistered(ctx context.Context, target, alive, host string, 
 			registered = append(registered, n.Name)
 		}
 	}
-	text := fmt.Sprintf("%[2]s isn't registered with epmd on %[1]s", host, alive)
+	text := fmt.Sprintf("%s isn't registered with epmd on %s", alive, host)
 	fix := "the node has stopped or crashed: check its log, and start it with the same ERL_EPMD_PORT; an OTP 23 node must " +
 		"also be restarted if epmd was restarted"
 	if len(registered) > 0 {

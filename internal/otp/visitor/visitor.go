@@ -21,5 +21,8 @@ func RandomName(target string) string {
 // peer hasn't sent its flags at that point: a Java node closes the connection, and a C node ignores the request.
 func NeedsOwnName(err error) bool {
 	e, ok := errors.AsType[*handshake.Error](err)
-	return ok && e.Step == "receive status" && (e.Kind == handshake.ErrHangup || e.Kind == handshake.ErrMalformed)
+	if !ok || e.Step != "receive status" {
+		return false
+	}
+	return e.Kind == handshake.ErrHangup || e.Kind == handshake.ErrMalformed
 }

@@ -120,12 +120,14 @@ func Local(a *cli.App, name string) (func(context.Context) (string, error), erro
 
 // members returns the connected and the missing nodes.
 func (d *daemon) members(ctx context.Context) (result admin.Members, err error) {
-	return result, d.json(ctx, "/members", &result)
+	err = d.json(ctx, "/members", &result)
+	return result, err
 }
 
 // explain asks the daemon why a node is or isn't connected.
 func (d *daemon) explain(ctx context.Context, node string) (result engine.Explanation, err error) {
-	return result, d.json(ctx, "/explain/"+url.PathEscape(node), &result)
+	err = d.json(ctx, "/explain/"+url.PathEscape(node), &result)
+	return result, err
 }
 
 var errNotGonode = cli.WithHint(errors.New("the response is not from gonode run"), "check which program is listening on that address")
@@ -196,28 +198,37 @@ func (d *daemon) get(ctx context.Context, path string, header http.Header) (*htt
 	if e, ok := errors.AsType[*net.OpError](err); ok && e.Op == "dial" && !e.Timeout() {
 		return nil, cli.WithHint(cli.WithCode(cli.ExitUnreachable, e.Err), "check that gonode run --http is running there")
 	}
-	if err != nil || resp.StatusCode == http.StatusOK {
-		return resp, wrapClosed(err)
+	if err != nil {
+		return nil, wrapClosed(err)
 	}
-	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		defer resp.Body.Close()
+		return nil, statusError(resp)
+	}
+	return resp, nil
+}
+
+// statusError returns the error for a response whose status isn't 200.
+func statusError(resp *http.Response) error {
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, 500))
 	line, _, _ := strings.Cut(strings.TrimSpace(string(text)), "\n")
-	err = fmt.Errorf("the server returned %s: %s", resp.Status, line)
+	err := fmt.Errorf("the server returned %s: %s", resp.Status, line)
 	if resp.StatusCode == http.StatusServiceUnavailable && line == "" { // the request was canceled by a shutdown
-		return nil, cli.WithCode(cli.ExitUnreachable, errStopped)
+		return cli.WithCode(cli.ExitUnreachable, errStopped)
 	}
 	switch resp.StatusCode {
 	case http.StatusNotFound:
-		return nil, errNotGonode
+		return errNotGonode
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusMisdirectedRequest, http.StatusServiceUnavailable:
-		err = cli.WithCode(cli.ExitRefused, err)
+		return cli.WithCode(cli.ExitRefused, err)
 	}
-	return nil, err
+	return err
 }
 
 // requestError converts a request's error with remote.Explain, and adds the daemon's address to it.
 func (d *daemon) requestError(ctx, timed context.Context, timeout time.Duration, err error) error {
-	if err = remote.Explain(ctx, timed, timeout, err); err == nil || errors.Is(err, cli.ErrInterrupted) {
+	err = remote.Explain(ctx, timed, timeout, err)
+	if err == nil || errors.Is(err, cli.ErrInterrupted) {
 		return err
 	}
 	return fmt.Errorf("ask %s: %w", d, err)

@@ -50,6 +50,15 @@ type source struct {
 	close func()
 }
 
+// queryWithin runs s.query with a timeout.
+func (s *source) queryWithin(ctx context.Context, a *cli.App, timeout time.Duration) (admin.Members, error) {
+	timed, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	defer a.Busy("waiting for %s", s.name)()
+	found, err := s.query(timed)
+	return found, remote.Explain(ctx, timed, timeout, err)
+}
+
 // open returns the source that args and flags select.
 func (f *sourceFlags) open(ctx context.Context, a *cli.App, args []string, timeout time.Duration) (*source, error) {
 	if len(args) == 0 {
@@ -57,14 +66,18 @@ func (f *sourceFlags) open(ctx context.Context, a *cli.App, args []string, timeo
 		if err != nil {
 			return nil, err
 		}
-		return &source{d.String(), d.members, func() {}}, nil
+		return &source{name: d.String(), query: d.members, close: func() {}}, nil
 	}
 	defer a.Busy("waiting for %s", args[0])()
 	t, err := f.Open(ctx, a, args[0], timeout)
-	return &source{t.Name, func(ctx context.Context) (admin.Members, error) {
+	if err != nil {
+		return nil, err
+	}
+	query := func(ctx context.Context) (admin.Members, error) {
 		found, err := t.Members(ctx)
 		return admin.Members{Node: t.Name, Ready: true, Members: found}, err
-	}, t.Close}, err
+	}
+	return &source{name: t.Name, query: query, close: t.Close}, nil
 }
 
 // find returns a client for the gonode run process that the flags select.
@@ -75,12 +88,17 @@ func (f *sourceFlags) find(a *cli.App) (*daemon, error) {
 	return findDaemon(a, f.Name)
 }
 
+type membersFlags struct {
+	sourceFlags
+	out               cli.OutputFlags
+	watch             bool
+	timeout, interval time.Duration
+}
+
 // Members returns the command that lists the members of a cluster.
 func Members(a *cli.App) *cobra.Command {
-	f := sourceFlags{Flags: remote.Flags{ReachesPeers: true}}
-	var out cli.OutputFlags
-	var watch bool
-	var timeout, interval time.Duration
+	f := &membersFlags{}
+	f.ReachesPeers = true
 	cmd := &cobra.Command{
 		Use:   "members [NODE]",
 		Short: "List the nodes of a cluster",
@@ -95,48 +113,51 @@ round-trip times only if it runs with --http. On a terminal, empty columns are l
   gonode members a@127.0.0.1 -w -o ndjson`,
 		Args: f.checkArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx := cmd.Context()
-			s, err := f.open(ctx, a, args, timeout)
-			if err != nil {
-				return fmt.Errorf("members: %w", err)
-			}
-			defer s.close()
-			list := lister{out: out.Printer(a), watch: watch, view: memberView(len(args) == 0, watch), previous: map[string]member{}}
-			for isFirst := true; ; isFirst = false {
-				timed, cancel := context.WithTimeout(ctx, timeout)
-				done := a.Busy("waiting for %s", s.name)
-				found, err := s.query(timed)
-				done()
-				err = remote.Explain(ctx, timed, timeout, err)
-				cancel()
-				if watch && ctx.Err() != nil {
-					return nil
-				}
-				if !isFirst && len(args) == 0 && cli.ExitCode(err) == cli.ExitUnreachable {
-					err = cli.WithCode(cli.ExitUnreachable, errStopped)
-				}
-				if err != nil {
-					return fmt.Errorf("members of %s: %w", s.name, err)
-				}
-				if !found.Ready && !watch {
-					a.Notef("%s is not ready: %s", found.Node, found.Missing)
-				}
-				if len(args) > 0 && isFirst {
-					noteUnqueried(a, found.Members)
-				}
-				if err := list.print(found.Members); err != nil || !watch || !pace.Sleep(ctx, interval) {
-					return err
-				}
-			}
+			return f.run(cmd.Context(), a, args)
 		},
 	}
 	fs := cmd.Flags()
-	cli.AddBool(fs, &watch, "watch", "w", "keep running, and print nodes as they join, leave or change")
-	cli.AddPeriod(fs, &interval, "interval", time.Second, "polling interval for -w")
-	cli.AddPeriod(fs, &timeout, "timeout", 10*time.Second, "timeout for each response")
-	out.Add(fs)
+	cli.AddBool(fs, &f.watch, "watch", "w", "keep running, and print nodes as they join, leave or change")
+	cli.AddPeriod(fs, &f.interval, "interval", time.Second, "polling interval for -w")
+	cli.AddPeriod(fs, &f.timeout, "timeout", 10*time.Second, "timeout for each response")
+	f.out.Add(fs)
 	f.add(fs)
 	return cmd
+}
+
+// run prints the members once or, in watch mode, their changes until ctx is done.
+func (f *membersFlags) run(ctx context.Context, a *cli.App, args []string) error {
+	s, err := f.open(ctx, a, args, f.timeout)
+	if err != nil {
+		return fmt.Errorf("members: %w", err)
+	}
+	defer s.close()
+	fromDaemon := len(args) == 0
+	list := lister{out: f.out.Printer(a), watch: f.watch, view: memberView(fromDaemon, f.watch), previous: map[string]member{}}
+	for isFirst := true; ; isFirst = false {
+		found, err := s.queryWithin(ctx, a, f.timeout)
+		if f.watch && ctx.Err() != nil {
+			return nil
+		}
+		if !isFirst && fromDaemon && cli.ExitCode(err) == cli.ExitUnreachable {
+			err = cli.WithCode(cli.ExitUnreachable, errStopped)
+		}
+		if err != nil {
+			return fmt.Errorf("members of %s: %w", s.name, err)
+		}
+		if !found.Ready && !f.watch {
+			a.Notef("%s is not ready: %s", found.Node, found.Missing)
+		}
+		if isFirst && !fromDaemon {
+			noteUnqueried(a, found.Members)
+		}
+		if err := list.print(found.Members); err != nil {
+			return err
+		}
+		if !f.watch || !pace.Sleep(ctx, f.interval) {
+			return nil
+		}
+	}
 }
 
 // noteUnqueried explains why the release and the round-trip time of some members are unknown.

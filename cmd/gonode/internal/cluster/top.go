@@ -46,23 +46,7 @@ reads the reduction counts of all processes twice.`,
   gonode top a@127.0.0.1 --interval 10s -o ndjson`,
 		Args: cli.Takes("NODE", 1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx, p := cmd.Context(), f.out.Printer(a)
-			screen := p.Text() && f.count != 1 && cli.IsTerminal(a.Stdout)
-			if p.Text() && !screen && f.count == 0 {
-				f.count = 1
-			}
-			stream := topView().Stream(p)
-			show := stream.Write
-			if screen {
-				fmt.Fprint(p.W, screenBegin)
-				defer fmt.Fprint(p.W, screenEnd)
-				show = func(l topSample) error { return l.draw(p) }
-			}
-			err := f.sample(ctx, a, args[0], func(l topSample) (bool, error) {
-				f.count--
-				return f.count != 0, show(l)
-			})
-			if err != nil {
+			if err := f.run(cmd.Context(), a, args[0]); err != nil {
 				return fmt.Errorf("top %s: %w", args[0], err)
 			}
 			return nil
@@ -94,8 +78,22 @@ reads the reduction counts of all processes twice.`,
 	return cmd
 }
 
-// sample calls show for each sample until show returns false.
-func (f *topFlags) sample(ctx context.Context, a *cli.App, target string, show func(topSample) (bool, error)) error {
+// run draws the samples on the screen if it can, and prints them otherwise.
+func (f *topFlags) run(ctx context.Context, a *cli.App, target string) error {
+	p := f.out.Printer(a)
+	if p.Text() && f.count != 1 && cli.IsTerminal(a.Stdout) {
+		fmt.Fprint(p.W, screenBegin)
+		defer fmt.Fprint(p.W, screenEnd)
+		return f.sample(ctx, a, target, func(l topSample) error { return l.draw(p) })
+	}
+	if p.Text() && f.count == 0 {
+		f.count = 1
+	}
+	return f.sample(ctx, a, target, topView().Stream(p).Write)
+}
+
+// sample calls show for each sample.
+func (f *topFlags) sample(ctx context.Context, a *cli.App, target string, show func(topSample) error) error {
 	done := a.Busy("waiting for %s", target)
 	t, err := f.remote.Open(ctx, a, target, f.timeout)
 	done()
@@ -107,7 +105,7 @@ func (f *topFlags) sample(ctx context.Context, a *cli.App, target string, show f
 		return t.From.RPC(ctx, t.Name, module, function, result, args...)
 	}
 	sample := survey.Sample{Order: f.order, Lines: f.lines, Duration: f.interval}
-	for more := true; more; {
+	for taken := 0; f.count == 0 || taken < f.count; taken++ {
 		timed, cancel := context.WithTimeout(ctx, f.interval+f.timeout)
 		l := topSample{Node: t.Name, Watched: f.interval.Seconds()}
 		err = sample.Take(timed, call, &l)
@@ -123,7 +121,7 @@ func (f *topFlags) sample(ctx context.Context, a *cli.App, target string, show f
 			return err
 		}
 		l.Time = time.Now().UTC().Format(time.RFC3339Nano)
-		if more, err = show(l); err != nil {
+		if err := show(l); err != nil {
 			return err
 		}
 	}

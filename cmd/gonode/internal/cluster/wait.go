@@ -86,20 +86,10 @@ const queryTime = 5 * time.Second
 // names of the members.
 func (f *sourceFlags) reconnecting(a *cli.App, args []string, timeout time.Duration) *source {
 	if len(args) == 0 {
-		name := "gonode run"
-		if f.daemon != nil {
-			name = f.daemon.String()
-		}
-		return &source{name, func(ctx context.Context) (result admin.Members, err error) {
-			d, err := f.find(a)
-			if err != nil {
-				return result, err
-			}
-			return d.members(ctx)
-		}, func() {}}
+		return f.reconnectingDaemon(a)
 	}
 	var t remote.Target
-	return &source{args[0], func(ctx context.Context) (result admin.Members, err error) {
+	query := func(ctx context.Context) (result admin.Members, err error) {
 		if t.From == nil {
 			if t, err = f.Open(ctx, a, args[0], timeout); err != nil {
 				return result, err
@@ -115,7 +105,24 @@ func (f *sourceFlags) reconnecting(a *cli.App, args []string, timeout time.Durat
 			result.Members = append(result.Members, admin.Member{Node: name, Status: "up", Kind: admin.KindVisible})
 		}
 		return result, nil
-	}, func() { t.Close() }}
+	}
+	return &source{name: args[0], query: query, close: t.Close}
+}
+
+// reconnectingDaemon returns a source that looks for gonode run before each query, because it may not have started yet.
+func (f *sourceFlags) reconnectingDaemon(a *cli.App) *source {
+	name := "gonode run"
+	if f.daemon != nil {
+		name = f.daemon.String()
+	}
+	query := func(ctx context.Context) (admin.Members, error) {
+		d, err := f.find(a)
+		if err != nil {
+			return admin.Members{}, err
+		}
+		return d.members(ctx)
+	}
+	return &source{name: name, query: query, close: func() {}}
 }
 
 // retryUntil calls query until it succeeds, it fails permanently, or the timeout expires.

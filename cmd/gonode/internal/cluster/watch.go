@@ -147,25 +147,8 @@ func (f *watchFlags) watchAs(ctx context.Context, a *cli.App, cfg node.Config, t
 	}
 	for _, target := range targets {
 		attempts.Go(func() {
-			// Discovery already connects to the targets. This loop exists only to see the errors, so that the command
-			// can exit on a permanent one.
-			for first := true; ; first = false {
-				err := n.Connect(ctx, target)
-				switch {
-				case ctx.Err() != nil:
-					return
-				case err == nil:
-					connectPeers(ctx, a, remote.Target{From: n, Name: target})
-					return
-				case isPermanent(err), f.Name == "" && errors.Is(err, handshake.ErrAlive):
-					cancel(refusal{err})
-					return
-				case first:
-					a.Report(fmt.Errorf("waiting for %s: %w", target, err))
-				}
-				if !pace.Sleep(ctx, reconnectTime) {
-					return
-				}
+			if err := f.connect(ctx, a, remote.Target{From: n, Name: target}); err != nil {
+				cancel(refusal{err})
 			}
 		})
 	}
@@ -179,6 +162,30 @@ func (f *watchFlags) watchAs(ctx context.Context, a *cli.App, cfg node.Config, t
 	cancel(nil)
 	attempts.Wait()
 	return err
+}
+
+// connect retries until the target is connected or ctx is done. It fails only if the target refuses the connection.
+// Discovery connects to the targets too, but doesn't return the errors.
+func (f *watchFlags) connect(ctx context.Context, a *cli.App, t remote.Target) error {
+	for isFirst := true; ; isFirst = false {
+		err := t.From.Connect(ctx, t.Name)
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case err == nil:
+			connectPeers(ctx, a, t)
+			return nil
+		case isPermanent(err):
+			return err
+		case f.Name == "" && errors.Is(err, handshake.ErrAlive): // watchNodes picks another name
+			return err
+		case isFirst:
+			a.Report(fmt.Errorf("waiting for %s: %w", t.Name, err))
+		}
+		if !pace.Sleep(ctx, reconnectTime) {
+			return nil
+		}
+	}
 }
 
 // connectPeers connects to the target's current peers, and reports those that can't be watched. Discovery keeps trying them.
@@ -229,50 +236,70 @@ func (f *watchFlags) watchDaemon(ctx context.Context, a *cli.App, _ []string, c 
 // follow prints events until ctx is done, the condition is met or writing fails. It reconnects if an earlier connection
 // succeeded.
 func (f *watchFlags) follow(ctx context.Context, a *cli.App, d *daemon, c *tracker) error {
-	out := eventlog.New(f.out.Printer(a))
-	since := ""
-	connected := false
-	disconnected := false
-	finished := false
+	r := &eventReader{out: eventlog.New(f.out.Printer(a)), tracker: c}
 	for {
-		err := d.follow(ctx, since, responseTime, func(ev eventjson.Event) error {
-			connected, disconnected = true, false
-			if ev.Name == eventjson.Reset {
-				ev.Time = time.Now().UTC()
-			}
-			if err := out.Print(ev); err != nil {
-				finished = true
-				return err
-			}
-			since = cmp.Or(ev.ID, since)
-			switch ev.Name {
-			case eventjson.End:
-				return errStopped
-			case eventjson.Reset:
-				c.reset()
-			default:
-				finished = c.update(ev)
-			}
-			if finished {
-				return io.EOF
-			}
+		err := d.follow(ctx, r.lastID, responseTime, r.handle)
+		if ctx.Err() != nil {
 			return nil
-		})
-		switch {
-		case finished && errors.Is(err, io.EOF), ctx.Err() != nil:
-			return nil
-		case finished:
-			return err
-		case !connected:
+		}
+		switch r.state {
+		case streamNew:
 			return d.requestError(ctx, ctx, responseTime, err)
-		case !disconnected:
-			disconnected = true
+		case streamFinished:
+			if errors.Is(err, io.EOF) {
+				return nil
+			}
+			return err
+		case streamOpen:
+			r.state = streamLost
 			a.Notef("ask %s: %v; reconnecting", d, err)
 		}
 		if !pace.Sleep(ctx, reconnectTime) {
 			return nil
 		}
 	}
+}
+
+type streamState int
+
+const (
+	streamNew      streamState = iota // no event has arrived yet
+	streamOpen                        // the latest connection has delivered events
+	streamLost                        // the user has been told that the connection is lost
+	streamFinished                    // the condition is met, or writing has failed
+)
+
+// eventReader prints and tracks the events of a daemon, across connections.
+type eventReader struct {
+	out     *eventlog.Printer
+	tracker *tracker
+	state   streamState
+	lastID  string // where to resume the stream
+}
+
+// handle processes an event. It returns io.EOF if the condition is met.
+func (r *eventReader) handle(ev eventjson.Event) error {
+	r.state = streamOpen
+	if ev.Name == eventjson.Reset {
+		ev.Time = time.Now().UTC()
+	}
+	if err := r.out.Print(ev); err != nil {
+		r.state = streamFinished
+		return err
+	}
+	r.lastID = cmp.Or(ev.ID, r.lastID)
+	switch ev.Name {
+	case eventjson.End:
+		return errStopped
+	case eventjson.Reset:
+		r.tracker.reset()
+		return nil
+	}
+	if isMet := r.tracker.update(ev); isMet {
+		r.state = streamFinished
+		return io.EOF
+	}
+	return nil
 }
 
 // condition is the value of --until.
@@ -285,19 +312,16 @@ type condition struct {
 
 // parseCondition parses members>=2, up a@host or down a@host.
 func parseCondition(s string) (*condition, error) {
-	c := &condition{text: s}
 	if m := regexp.MustCompile(`^\s*members\s*(>=|<=|==|!=|=|>|<)\s*(\d{1,9})\s*$`).FindStringSubmatch(s); m != nil {
-		c.op = m[1]
-		c.n, _ = strconv.Atoi(m[2]) // only digits
-		return c, nil
+		n, _ := strconv.Atoi(m[2]) // only digits
+		return &condition{text: s, op: m[1], n: n}, nil
 	}
 	word, name, _ := strings.Cut(strings.TrimSpace(s), " ")
-	if c.op = word; word == "up" || word == "down" {
-		var err error
-		c.node, err = cli.ParseTarget(name)
-		return c, err
+	if word != "up" && word != "down" {
+		return nil, errors.New("want members>=2 (or <=, >, <, =, !=), 'up a@host' or 'down a@host'")
 	}
-	return nil, errors.New("want members>=2 (or <=, >, <, =, !=), 'up a@host' or 'down a@host'")
+	target, err := cli.ParseTarget(name)
+	return &condition{text: s, op: word, node: target}, err
 }
 
 // tracker tracks the members and checks the condition after each event. Only the met field is safe for concurrent use.
@@ -315,7 +339,8 @@ func newTracker(c *condition, polls bool) *tracker {
 	if c == nil {
 		c = &condition{}
 	}
-	return &tracker{condition: c, polls: polls && c.op != "" && c.node == "", up: map[string]bool{}}
+	countsMembers := c.op != "" && c.node == ""
+	return &tracker{condition: c, polls: polls && countsMembers, up: map[string]bool{}}
 }
 
 // poll queries a node's members until the condition is met or ctx is done. It fails if the node can't list them.
@@ -335,7 +360,8 @@ func (c *tracker) poll(ctx context.Context, t remote.Target) error {
 // reset clears the known members, because the event stream is about to list them again.
 func (c *tracker) reset() {
 	_, c.wasUp = c.up[c.node]
-	c.synced, c.up = false, map[string]bool{}
+	c.synced = false
+	c.up = map[string]bool{}
 }
 
 // update applies an event and reports whether the condition is met. The condition is not checked until all initial
@@ -349,11 +375,14 @@ func (c *tracker) update(ev eventjson.Event) bool {
 		c.up[ev.Node] = ev.Hidden == nil || !*ev.Hidden
 	case eventjson.NodeDown:
 		delete(c.up, ev.Node)
-		c.gone = c.gone || ev.Node == c.node
+		if ev.Node == c.node {
+			c.gone = true
+		}
 	case eventjson.Synced:
 		c.synced = true
-		_, up := c.up[c.node]
-		c.gone = c.gone || c.wasUp && !up
+		if _, isUp := c.up[c.node]; c.wasUp && !isUp { // its nodedown event was lost in the reset
+			c.gone = true
+		}
 	}
 	if c.synced && c.holds() {
 		c.met.Store(true)

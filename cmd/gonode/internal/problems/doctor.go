@@ -127,7 +127,6 @@ func (f *doctorFlags) run(ctx context.Context, a *cli.App, fs *pflag.FlagSet, ta
 
 // examine checks this host and the connection to each target. It then checks the cluster through the reachable targets.
 func (f *doctorFlags) examine(ctx context.Context, a *cli.App, fs *pflag.FlagSet, targets []string) ([]doctor.Finding, error) {
-	d := &doctor.Doctor{Self: f.Name, StepTimeout: f.step, NodePort: uint16(f.Listens), EPMDPort: f.Port.Port, Survey: f.survey}
 	c, err := f.config.Load(ctx, a, fs)
 	if err != nil {
 		return nil, err
@@ -135,61 +134,95 @@ func (f *doctorFlags) examine(ctx context.Context, a *cli.App, fs *pflag.FlagSet
 	for i, target := range targets {
 		targets[i] = f.FullName(ctx, a, target, f.step)
 	}
-	if len(targets) > 0 {
-		if d.Cookie, err = f.Cookie.Load(a); err != nil {
-			return nil, err
-		}
-		if d.Self == "" {
-			_, host, _ := dist.ParseName(targets[0])
-			d.Self, d.Unnamed = "gonode@"+host, true
-		}
-		if d.TLS, err = tlsdist.New(f.TLS.Files, d.Self, a.ErrorLogger()); err != nil {
-			return nil, err
-		}
+	d, err := f.newDoctor(a, targets)
+	if err != nil {
+		return nil, err
 	}
-	usesGossip := slices.ContainsFunc(c.Topologies, func(t *config.Topology) bool { return t.Strategy == "gossip" })
-	done := a.Busy("checking this host")
-	found := append(d.Host(ctx, usesGossip), f.kubernetesFlags.check(ctx, a, f.timeout)...)
-	done()
+	found := f.checkHost(ctx, a, d, c)
 	if len(targets) == 0 {
 		return doctor.ConcludeHost(found), nil
 	}
-	var reached []string
-	typed := map[string]string{} // maps each node's actual name to the name on the command line
+	paths, reached := checkPaths(ctx, a, d, targets)
+	found = append(found, paths...)
+	if len(reached.names) == 0 || ctx.Err() != nil {
+		return found, nil
+	}
+	cluster, err := f.checkCluster(ctx, a, d, reached)
+	return append(found, cluster...), err
+}
+
+// newDoctor returns a Doctor that is configured by the flags. It needs a cookie only if there are targets.
+func (f *doctorFlags) newDoctor(a *cli.App, targets []string) (*doctor.Doctor, error) {
+	d := &doctor.Doctor{Self: f.Name, StepTimeout: f.step, NodePort: uint16(f.Listens), EPMDPort: f.Port.Port, Survey: f.survey}
+	if len(targets) == 0 {
+		return d, nil
+	}
+	var err error
+	if d.Cookie, err = f.Cookie.Load(a); err != nil {
+		return nil, err
+	}
+	if d.Self == "" {
+		_, host, _ := dist.ParseName(targets[0])
+		d.Self = "gonode@" + host
+		d.Unnamed = true
+	}
+	if d.TLS, err = tlsdist.New(f.TLS.Files, d.Self, a.ErrorLogger()); err != nil {
+		return nil, err
+	}
+	return d, nil
+}
+
+func (f *doctorFlags) checkHost(ctx context.Context, a *cli.App, d *doctor.Doctor, c *config.Config) []doctor.Finding {
+	defer a.Busy("checking this host")()
+	usesGossip := slices.ContainsFunc(c.Topologies, func(t *config.Topology) bool { return t.Strategy == "gossip" })
+	return append(d.Host(ctx, usesGossip), f.kubernetesFlags.check(ctx, a, f.timeout)...)
+}
+
+// reachedNodes are the targets that have accepted a connection.
+type reachedNodes struct {
+	names []string          // their actual names
+	typed map[string]string // maps each actual name to the name on the command line
+}
+
+// checkPaths checks each step of connecting to each target.
+func checkPaths(ctx context.Context, a *cli.App, d *doctor.Doctor, targets []string) (found []doctor.Finding, reached reachedNodes) {
+	reached.typed = map[string]string{}
 	for _, target := range targets {
 		done := a.Busy("checking the connection to %s", target)
 		path := d.Path(ctx, target)
 		done()
 		found = append(found, path...)
 		if last := path[len(path)-1]; last.Level != doctor.LevelBad {
-			reached = append(reached, last.Subject)
-			typed[last.Subject] = target
+			reached.names = append(reached.names, last.Subject)
+			reached.typed[last.Subject] = target
 		}
 	}
-	if len(reached) == 0 || ctx.Err() != nil {
-		return found, nil
-	}
+	return found, reached
+}
+
+// checkCluster starts a hidden node, and uses it to check the cluster of the reached nodes.
+func (f *doctorFlags) checkCluster(ctx context.Context, a *cli.App, d *doctor.Doctor, reached reachedNodes) ([]doctor.Finding, error) {
 	cfg, err := f.Config(a, f.timeout)
 	if err != nil {
-		return found, err
+		return nil, err
 	}
 	cfg.SetupTime = min(cfg.SetupTime, f.step) // the peers of a Go node are connected while the timeout is running
 	if d.Unnamed {
-		cfg.NamedBy = reached[0]
+		cfg.NamedBy = reached.names[0]
 	}
 	resolve := cfg.Resolve
 	cfg.Resolve = func(ctx context.Context, name string) (string, error) {
-		return resolve(ctx, cmp.Or(typed[name], name))
+		return resolve(ctx, cmp.Or(reached.typed[name], name))
 	}
 	n, err := node.Start(ctx, cfg)
 	if err != nil {
-		return found, err
+		return nil, err
 	}
 	defer service.Leave(n, service.ShutdownTime)
 	timed, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
-	defer showProgress(a, "querying "+reached[0]+" and the nodes connected to it")()
-	return append(found, d.Cluster(timed, n, reached)...), nil
+	defer showProgress(a, "querying "+reached.names[0]+" and the nodes connected to it")()
+	return d.Cluster(timed, n, reached.names), nil
 }
 
 // showProgress shows a message until stop is called. On a terminal, it shows the elapsed seconds, and stop erases the line.
@@ -200,7 +233,8 @@ func showProgress(a *cli.App, message string) (stop func()) {
 	done := make(chan struct{})
 	var counting sync.WaitGroup
 	counting.Go(func() { // exits when stop is called
-		for seconds, tick := 1, time.Tick(time.Second); ; seconds++ {
+		tick := time.Tick(time.Second)
+		for seconds := 1; ; seconds++ {
 			select {
 			case <-tick:
 				fmt.Fprintf(a.Stderr, "\rchecking the health of the nodes: %d s", seconds) // short, so that it doesn't wrap
@@ -210,7 +244,10 @@ func showProgress(a *cli.App, message string) (stop func()) {
 			}
 		}
 	})
-	return func() { close(done); counting.Wait() }
+	return func() {
+		close(done)
+		counting.Wait()
+	}
 }
 
 // withExitCode fills in f.Error and f.Exit from f.Err.
@@ -234,7 +271,8 @@ func wrap(text string) string {
 			if end < 0 {
 				break
 			}
-			lines, sentence = append(lines, sentence[:end+1]), sentence[end+2:]
+			lines = append(lines, sentence[:end+1])
+			sentence = sentence[end+2:]
 		}
 		lines = append(lines, strings.TrimSpace(sentence))
 	}

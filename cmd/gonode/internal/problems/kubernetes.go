@@ -57,7 +57,8 @@ func permission(access kubernetes.Access) doctor.Permission {
 	}
 	if e, ok := errors.AsType[*kubernetes.APIError](access.Err); ok {
 		p.Reason, p.Remedy = e.Err, e.Hint
-		if _, p.Denied = e.Missing(); p.Denied {
+		if _, isMissing := e.Missing(); isMissing {
+			p.Denied = true
 			p.Err = cli.WithCode(cli.ExitRefused, e)
 		}
 	}

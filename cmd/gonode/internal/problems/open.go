@@ -78,7 +78,7 @@ func parseLoopback(text string) (string, error) {
 	return net.JoinHostPort(host, port), nil
 }
 
-// open serves the dashboard until ctx is done.
+// open connects to the target, and serves the dashboard until ctx is done.
 func open(ctx context.Context, a *cli.App, f *remote.Flags, target, listen string, timeout time.Duration, cfg survey.Config) error {
 	done := a.Busy("waiting for %s", target)
 	t, err := f.Open(ctx, a, target, timeout)
@@ -98,6 +98,12 @@ func open(ctx context.Context, a *cli.App, f *remote.Flags, target, listen strin
 		return err
 	}
 	cfg.Node, cfg.Seed = t.From, t.Name
+	serveDashboard(ctx, a, ln, cfg)
+	return nil
+}
+
+// serveDashboard runs a survey, and serves its results on ln until ctx is done.
+func serveDashboard(ctx context.Context, a *cli.App, ln net.Listener, cfg survey.Config) {
 	s := survey.New(cfg)
 	surveyCtx, stop := context.WithCancel(ctx)
 	var running sync.WaitGroup
@@ -107,7 +113,7 @@ func open(ctx context.Context, a *cli.App, f *remote.Flags, target, listen strin
 	list := func() dashboard.Members {
 		s.Watched()
 		found, gone, asked := s.Cluster()
-		return dashboard.Describe(t.Name, found, gone, asked)
+		return dashboard.Describe(cfg.Seed, found, gone, asked)
 	}
 	p := dashboard.NewPrivate(dashboard.Handler(list, s))
 	server := &http.Server{
@@ -123,7 +129,6 @@ func open(ctx context.Context, a *cli.App, f *remote.Flags, target, listen strin
 		a.Notef("open this address in a browser; press Ctrl-C to stop")
 	}
 	<-ctx.Done()
-	return nil
 }
 
 // openBrowser opens the address in a browser, and reports whether it succeeded.
@@ -138,9 +143,10 @@ func openBrowser(ctx context.Context, a *cli.App, address string) bool {
 	default:
 		x, _ := a.LookupEnv("DISPLAY")
 		wayland, _ := a.LookupEnv("WAYLAND_DISPLAY")
-		if name = "xdg-open"; x == "" && wayland == "" {
+		if x == "" && wayland == "" {
 			return false
 		}
+		name = "xdg-open"
 	}
 	cmd := exec.CommandContext(ctx, name, append(args, address)...)
 	cmd.Env = os.Environ()

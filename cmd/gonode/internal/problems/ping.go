@@ -30,6 +30,15 @@ type pong struct {
 	Summary *summary `json:"summary,omitempty"` // only set for the last of several pings
 }
 
+func (l *pong) setError(err error) {
+	l.Error = err.Error()
+	l.Exit = cli.ExitCode(err)
+	l.Step = "ping"
+	if e, ok := errors.AsType[*node.ConnectError](err); ok {
+		l.Step = string(e.Stage)
+	}
+}
+
 // summary holds statistics of the round-trip times, in milliseconds.
 type summary struct {
 	Count int     `json:"count"`
@@ -116,12 +125,7 @@ func (p *pinger) run(ctx context.Context, count int, interval time.Duration, out
 		default:
 			err = fmt.Errorf("ping %s: %w", p.target, err)
 			p.app.Report(err)
-			line.Step = "ping"
-			line.Error = err.Error()
-			line.Exit = cli.ExitCode(err)
-			if e, ok := errors.AsType[*node.ConnectError](err); ok {
-				line.Step = string(e.Stage)
-			}
+			line.setError(err)
 			if first == nil {
 				first = &cli.ReportedError{Err: err}
 			}
@@ -192,5 +196,5 @@ func view() output.View[pong] {
 func summarize(times []float64) *summary {
 	slices.Sort(times)
 	percentile := func(n int) float64 { return times[(len(times)*n+99)/100-1] }
-	return &summary{len(times), times[0], percentile(50), percentile(99), times[len(times)-1]}
+	return &summary{Count: len(times), Min: times[0], P50: percentile(50), P99: percentile(99), Max: times[len(times)-1]}
 }

@@ -116,21 +116,10 @@ func parseFunction(args []string) (f function, rest string, err error) {
 	if m := wholeCall.FindStringSubmatch(args[0]); m != nil && len(args) == 1 {
 		args = []string{m[1], "[" + m[2] + "]"}
 	}
-	dot := strings.LastIndex(args[0], ".")
-	module, name, _ := strings.Cut(args[0], ":")
+	f, isQualified := parseQualified(args[0])
 	switch {
-	case module != "" && name != "":
-		f = function{module: input.Bare(module), name: input.Bare(name)}
+	case isQualified:
 		args = args[1:]
-	case dot > 0 && dot < len(args[0])-1 &&
-		!unicode.IsUpper(rune(args[0][dot+1])): // a capitalized last part is a module name, as in Elixir.String
-		f = function{args[0][:dot], args[0][dot+1:], true}
-		args = args[1:]
-		if erlang, ok := strings.CutPrefix(f.module, ":"); ok {
-			f.module = erlang
-		} else {
-			f.module = "Elixir." + strings.TrimPrefix(f.module, "Elixir.")
-		}
 	case len(args) < 2:
 		return f, "", cli.Usagef("no FUNCTION given")
 	default:
@@ -142,6 +131,28 @@ func parseFunction(args []string) (f function, rest string, err error) {
 	}
 	return f, strings.Join(args, ""), nil
 }
+
+// parseQualified parses module:function, Module.function or :module.function.
+func parseQualified(text string) (f function, ok bool) {
+	if module, name, _ := strings.Cut(text, ":"); module != "" && name != "" {
+		return function{module: input.Bare(module), name: input.Bare(name)}, true
+	}
+	dot := strings.LastIndex(text, ".")
+	if dot <= 0 {
+		return function{}, false
+	}
+	module, name := text[:dot], text[dot+1:]
+	if name == "" || isCapitalized(name) { // all of it is a module name, as in Elixir.String
+		return function{}, false
+	}
+	module, isErlang := strings.CutPrefix(module, ":")
+	if !isErlang {
+		module = "Elixir." + strings.TrimPrefix(module, "Elixir.")
+	}
+	return function{module: module, name: name, elixir: true}, true
+}
+
+func isCapitalized(name string) bool { return name != "" && unicode.IsUpper(rune(name[0])) }
 
 // quoted returns terms with each double-quoted string rewritten as a binary, if fun was written in Elixir syntax.
 func (f *termFlags) quoted(fun function, terms string) string {
@@ -163,14 +174,22 @@ func (f function) explain(err error) error {
 	if !ok || !errors.Is(e, node.ErrUndef) || len(e.Stack) == 0 {
 		return err
 	}
-	call, ok := e.Stack[0].(etf.Tuple)
-	if !ok || len(call) < 2 || call[0] != gen.Atom(f.module) || call[1] != gen.Atom(f.name) {
+	if !f.isIn(e.Stack[0]) {
 		return err
 	}
-	if f.module != "" && unicode.IsUpper(rune(f.module[0])) && !strings.HasPrefix(f.module, "Elixir.") {
+	if isCapitalized(f.module) && !strings.HasPrefix(f.module, "Elixir.") {
 		return cli.WithHint(err, "the Elixir module is named Elixir.%s; you can also write %[1]s.%s", f.module, f.name)
 	}
 	return cli.WithHint(err, "the node exports no function with this name and number of arguments")
+}
+
+// isIn reports whether a frame of a stack trace is a call of f.
+func (f function) isIn(frame any) bool {
+	call, _ := frame.(etf.Tuple)
+	if len(call) < 2 {
+		return false
+	}
+	return call[0] == gen.Atom(f.module) && call[1] == gen.Atom(f.name)
 }
 
 // formattedException is an exception with the text that a shell prints for it.
@@ -235,7 +254,10 @@ func (f *callFlags) run(ctx context.Context, a *cli.App, verb, target string, wa
 	if e, ok := errors.AsType[*node.Exception](err); ok {
 		line.Exit = cli.ExitException
 		line.Exception = &exception{
-			string(e.Class), f.terms.json(e.Reason), f.terms.json(e.Stack), string(e.Class) + ": " + etf.Format(e.Reason),
+			Class:  string(e.Class),
+			Reason: f.terms.json(e.Reason),
+			Stack:  f.terms.json(e.Stack),
+			Text:   string(e.Class) + ": " + etf.Format(e.Reason),
 		}
 		if !p.Text() && p.Format != output.Name && p.Format != output.Erl {
 			if err := (output.View[result]{}).One(p, line); err != nil {

@@ -87,7 +87,7 @@ func address(words []string) (gen.ProcessID, error) {
 		target = words[1]
 		ok = true
 	}
-	if ok && len(words) == 1 && !strings.Contains(target, "@") && (!cli.IsHostless(target) || target == "localhost") {
+	if ok && len(words) == 1 && isHost(target) {
 		return gen.ProcessID{}, cli.Usagef("no process name given: want NAME@NODE, such as worker@a@127.0.0.1")
 	}
 	if !ok || name == "" {
@@ -98,6 +98,14 @@ func address(words []string) (gen.ProcessID, error) {
 		err = fmt.Errorf("NAME@NODE: %w", err)
 	}
 	return gen.ProcessID{Name: gen.Atom(name), Node: gen.Atom(target)}, err
+}
+
+// isHost reports whether text can only be a host, and not the name of a node on this machine.
+func isHost(text string) bool {
+	if strings.Contains(text, "@") {
+		return false
+	}
+	return text == "localhost" || !cli.IsHostless(text)
 }
 
 // explainNoProcess adds an exit code and a hint to the error for a process that doesn't exist.

@@ -53,16 +53,26 @@ var elixirOnly = regexp.MustCompile(`(?:^|[\s\[({,|])(?::["\pL_]|["\w?!]+:\s|~[a
 
 // parse parses text as a term to pass to fun. It tries Erlang syntax first, and falls back to Elixir syntax if text or fun
 // looks like Elixir. The "what" argument names the term in error messages.
-func (f *termFlags) parse(what string, fun function, text string) (term any, err error) {
-	if f.input == "json" {
-		term, err = termjson.Parse([]byte(text))
-	} else if term, err = etf.ParseText(f.quoted(fun, text)); err != nil && (fun.elixir || elixirOnly.MatchString(text)) {
-		term, err = elixir.Parse(text)
-	}
+func (f *termFlags) parse(what string, fun function, text string) (any, error) {
+	term, err := f.parseAnySyntax(fun, text)
 	if err != nil {
 		return nil, cli.Usagef("%s is not a valid term: %w", what, err)
 	}
 	return term, nil
+}
+
+func (f *termFlags) parseAnySyntax(fun function, text string) (any, error) {
+	if f.input == "json" {
+		return termjson.Parse([]byte(text))
+	}
+	term, err := etf.ParseText(f.quoted(fun, text))
+	if err == nil {
+		return term, nil
+	}
+	if fun.elixir || elixirOnly.MatchString(text) {
+		return elixir.Parse(text)
+	}
+	return nil, err
 }
 
 // list parses the arguments of a function. An empty string means no arguments.

@@ -81,12 +81,13 @@ func joinExprs(tokens etf.List) etf.List {
 // unwrapResult returns the value in {ok, Value, ...}, or converts {error, {Line, Module, Descriptor}, ...} to an error.
 func (t Target) unwrapResult(ctx context.Context, term any) (any, error) {
 	tuple, ok := term.(etf.Tuple)
-	switch {
-	case !ok || len(tuple) < 2:
-	case tuple[0] == gen.Atom("ok"):
-		return tuple[1], nil
-	case tuple[0] == gen.Atom("error"):
-		return nil, cli.Usagef("invalid expression: %s", t.explain(ctx, tuple[1]))
+	if ok && len(tuple) >= 2 {
+		switch tuple[0] {
+		case gen.Atom("ok"):
+			return tuple[1], nil
+		case gen.Atom("error"):
+			return nil, cli.Usagef("invalid expression: %s", t.explain(ctx, tuple[1]))
+		}
 	}
 	return nil, fmt.Errorf("%s returned %s", t.Name, etf.FormatLimit(term, 100))
 }

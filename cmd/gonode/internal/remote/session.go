@@ -89,7 +89,9 @@ func (f *Flags) Open(ctx context.Context, a *cli.App, target string, timeout tim
 	if err != nil {
 		return Target{}, err
 	}
-	furthest, failure := Target{Name: target}, error(nil)
+	// The attempt that got furthest, and its error.
+	furthest := Target{Name: target}
+	var failure error
 	for _, name := range cli.FullNames(target) {
 		t, err := f.openNamed(ctx, a, name, timeout)
 		if err == nil {
@@ -128,17 +130,34 @@ func progress(err error) int {
 	switch {
 	case !ok, e.Stage == node.StageAddress:
 		return 0
-	case errors.Is(err, handshake.ErrName):
+	case e.Stage == node.StageName:
+		return 1
+	case e.Stage == node.StageConnect:
+		return 2
+	case errors.Is(err, handshake.ErrName): // a node has responded, but not the right one
 		return 3
 	}
-	return map[node.Stage]int{node.StageName: 1, node.StageConnect: 2, node.StageHandshake: 4}[e.Stage]
+	return 4
 }
 
 // dependsOnHost reports whether a connection might succeed with another host name for the same machine. The node may
 // listen on only one address, its certificate may cover only one name, or --name may rule out long or short names.
 func dependsOnHost(err error) bool {
-	e, ok := errors.AsType[*node.ConnectError](err)
-	return ok && (e.Stage == node.StageConnect || e.Stage == node.StageName || errors.Is(err, handshake.ErrCertificate))
+	switch failedStage(err) {
+	case node.StageName, node.StageConnect:
+		return true
+	case node.StageHandshake:
+		return errors.Is(err, handshake.ErrCertificate)
+	}
+	return false
+}
+
+// failedStage returns the stage at which a connection attempt has failed, or "" if err isn't from such an attempt.
+func failedStage(err error) node.Stage {
+	if e, ok := errors.AsType[*node.ConnectError](err); ok {
+		return e.Stage
+	}
+	return ""
 }
 
 // FullName returns the full name of a target. If the target has no host, FullName connects to the node on this machine
@@ -148,7 +167,7 @@ func (f *Flags) FullName(ctx context.Context, a *cli.App, target string, timeout
 		return target
 	}
 	t, err := f.Open(ctx, a, target, timeout)
-	if e, ok := errors.AsType[*node.ConnectError](err); err == nil || ok && e.Stage == node.StageHandshake {
+	if err == nil || failedStage(err) == node.StageHandshake {
 		t.Close()
 		return t.Name
 	}
@@ -159,20 +178,23 @@ func (f *Flags) FullName(ctx context.Context, a *cli.App, target string, timeout
 // openNamed retries with that name.
 func (f *Flags) openNamed(ctx context.Context, a *cli.App, target string, timeout time.Duration) (Target, error) {
 	t, err := f.open(ctx, a, target, target, timeout)
-	if e, ok := errors.AsType[*handshake.Error](err); ok && e.Same {
-		// Look up the address under both names: the reported host may be unreachable, and the given one may be ambiguous.
-		at := []string{target, e.Other}
-		if f.Listens != 0 {
-			at = at[:1]
+	e, ok := errors.AsType[*handshake.Error](err)
+	if !ok || !e.Same {
+		return t, err
+	}
+	// Look up the address under both names: the reported host may be unreachable, and the given one may be ambiguous.
+	names := []string{target}
+	if f.Listens == 0 {
+		names = append(names, e.Other)
+	}
+	for _, at := range names {
+		actual, failed := f.open(ctx, a, e.Other, at, timeout)
+		if failed == nil {
+			return actual, nil
 		}
-		for _, address := range at {
-			own, failed := f.open(ctx, a, e.Other, address, timeout)
-			if failed == nil {
-				return own, nil
-			}
-			if _, mixed := errors.AsType[dist.NameError](failed); mixed || progress(failed) > progress(err) {
-				t, err = own, failed
-			}
+		_, namesAreMixed := errors.AsType[dist.NameError](failed)
+		if namesAreMixed || progress(failed) > progress(err) {
+			t, err = actual, failed
 		}
 	}
 	return t, err
@@ -204,7 +226,8 @@ func (f *Flags) open(ctx context.Context, a *cli.App, target, at string, timeout
 	timed, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	t := Target{Name: target}
-	if t.From, err = node.Start(timed, cfg); err == nil {
+	t.From, err = node.Start(timed, cfg)
+	if err == nil {
 		err = t.From.Connect(timed, target)
 	}
 	connected.Store(err == nil)
@@ -232,7 +255,8 @@ func (f *Flags) With(ctx context.Context, a *cli.App, target string, timeout tim
 		return err
 	}
 	defer t.Close()
-	if err = do(timed, t); ctx.Err() == nil && isTimeout(timed, err) {
+	err = do(timed, t)
+	if ctx.Err() == nil && isTimeout(timed, err) {
 		return timeoutError(timeout, t.Name+" is connected, but the call did not finish in time: "+
 			"set a longer --timeout, or check what the call is waiting for")
 	}

@@ -54,18 +54,18 @@ func (c *converter) notef(format string, args ...any) {
 func (c *converter) convert(topologies []elixir.Topology) string {
 	// Reserve the names of libcluster's topologies first, so that a generated name can't take one of them.
 	for _, t := range topologies {
-		if id := (topologyID{t.Library, t.Name}); t.Library == elixir.Libcluster && validName(t.Name) == t.Name {
-			c.nameFor(id)
+		if t.Library == elixir.Libcluster && validName(t.Name) == t.Name {
+			c.nameFor(topologyID{t.Library, t.Name})
 		}
 	}
 	var all strings.Builder
 	all.WriteString("topologies:\n")
 	isConverted := map[string]bool{}
 	for _, t := range topologies {
-		c.line, c.name, c.isSet = t.Line, c.nameFor(topologyID{t.Library, t.Name}), map[string]bool{}
-		c.out.Reset()
+		c.begin(t)
+		isIncluded := c.topology(t)
 		switch {
-		case !c.topology(t):
+		case !isIncluded: // the output is a comment
 		case isConverted[c.name]:
 			c.notef("duplicate topology %s is commented out in the output: keep only one of them", c.name)
 			for line := range strings.Lines(c.out.String()) {
@@ -79,6 +79,14 @@ func (c *converter) convert(topologies []elixir.Topology) string {
 		all.WriteString(c.out.String())
 	}
 	return all.String()
+}
+
+// begin makes t the current topology.
+func (c *converter) begin(t elixir.Topology) {
+	c.line = t.Line
+	c.name = c.nameFor(topologyID{t.Library, t.Name})
+	c.isSet = map[string]bool{}
+	c.out.Reset()
 }
 
 var notInName = regexp.MustCompile(`[^-_0-9A-Za-z]+`)
@@ -106,7 +114,8 @@ func (c *converter) nameFor(id topologyID) string {
 		c.suffixes[base]++
 		name = fmt.Sprintf("%s-%d", base, c.suffixes[base]+1)
 	}
-	c.names[id], c.isTaken[name] = name, true
+	c.names[id] = name
+	c.isTaken[name] = true
 	return name
 }
 
@@ -251,7 +260,8 @@ func toYAML(v elixir.Value) (string, bool) {
 	for _, item := range v.Items {
 		prefix := ""
 		if key, value, ok := item.Pair(); ok {
-			prefix, item = output.YAMLString(key)+": ", value
+			prefix = output.YAMLString(key) + ": "
+			item = value
 			pairs++
 		} else if item.Kind == elixir.Number {
 			numbers++
@@ -278,7 +288,8 @@ func envOf(v elixir.Value) string {
 	var visit func(elixir.Value)
 	visit = func(v elixir.Value) {
 		if !seen[v.Env] {
-			names, seen[v.Env] = append(names, v.Env), true
+			seen[v.Env] = true
+			names = append(names, v.Env)
 		}
 		for _, item := range v.Items {
 			visit(item)
@@ -301,7 +312,10 @@ var (
 // reference to the source line instead.
 func displaySource(v elixir.Value, isSecret bool) string {
 	source := oneLine(web.RedactURLs(v.Source[:min(len(v.Source), 2*maxSource)]))
-	if (isSecret || mentionsSecret.MatchString(source)) && hasLiteral.MatchString(variableName.ReplaceAllString(source, "")) {
+	if !isSecret && !mentionsSecret.MatchString(source) {
+		return source
+	}
+	if hasLiteral.MatchString(variableName.ReplaceAllString(source, "")) { // the name of a variable is no secret
 		return fmt.Sprintf("the expression in line %d", v.Line)
 	}
 	return source

@@ -66,17 +66,20 @@ func importCommand(a *cli.App) *cobra.Command {
 }
 
 func readImport(a *cli.App, path string) (string, error) {
-	var data []byte
-	var err error
-	if path == "-" {
-		data, err = input.Read(a.Stdin, maxImport)
-	} else {
-		if path, err = input.Path(path); err == nil {
-			data, err = input.ReadFile(path, maxImport)
-		}
-	}
+	data, err := readFileOrStdin(a, path)
 	if err != nil {
 		return "", err
 	}
 	return input.Decode(data)
+}
+
+func readFileOrStdin(a *cli.App, path string) ([]byte, error) {
+	if path == "-" {
+		return input.Read(a.Stdin, maxImport)
+	}
+	path, err := input.Path(path)
+	if err != nil {
+		return nil, err
+	}
+	return input.ReadFile(path, maxImport)
 }

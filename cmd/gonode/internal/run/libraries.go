@@ -20,33 +20,36 @@ func listValue(items ...elixir.Value) elixir.Value {
 // fromSkycluster returns the skycluster settings that apply to the selected strategy. skycluster has no default strategy, so
 // if the file names none, fromSkycluster infers it from the other settings.
 func (c *converter) fromSkycluster(settings elixir.Value) elixir.Value {
-	// ownerOf returns the strategy that reads a setting, or "".
-	ownerOf := func(key string) string {
-		for _, strategy := range []string{"gossip", "kubernetes"} {
-			if option, _ := config.FindOption(c.Strategies, strategy, key); option != "" {
-				return strategy
-			}
-		}
-		return ""
-	}
 	module, _ := settings.Get("strategy")
 	strategy, _ := config.FindStrategy(c.Strategies, module.Text)
 	options := listValue()
 	for _, item := range settings.Items {
 		key, _, _ := item.Pair()
-		owner := ownerOf(key)
+		owner := c.ownerOf(key)
 		if owner != "" && module.Text == "" {
 			c.notef("topologies.%s: the file doesn't name the strategy: %s is assumed because of %s", c.name, owner, key)
-			module, strategy = stringValue(owner), owner
+			strategy = owner
+			module = stringValue(owner)
 			options.Items = slices.Insert(options.Items, 0, elixir.NewPair("strategy", module))
 		}
-		if key == "debug" || owner != "" && strategy != "" && owner != strategy {
+		isForOtherStrategy := owner != "" && strategy != "" && owner != strategy
+		if key == "debug" || isForOtherStrategy {
 			c.notef("topologies.%s: %s has no effect here", c.name, key)
 			continue
 		}
 		options.Items = append(options.Items, item)
 	}
 	return options
+}
+
+// ownerOf returns the strategy that reads a skycluster setting, or "".
+func (c *converter) ownerOf(key string) string {
+	for _, strategy := range []string{"gossip", "kubernetes"} {
+		if option, _ := config.FindOption(c.Strategies, strategy, key); option != "" {
+			return strategy
+		}
+	}
+	return ""
 }
 
 // fromDNSCluster converts DNSCluster's options to options of the dns strategy.
@@ -99,7 +102,8 @@ func (c *converter) recordTypes(settings elixir.Value) [][]elixir.Value {
 		}
 		all = append(all, srv)
 	}
-	if isSet && (all == nil || has[""]) {
+	hasUnknownType := all == nil || has[""] // a computed value has no text
+	if isSet && hasUnknownType {
 		c.notef("topologies.%s: the record types %s are computed at run time: check the type option", c.name, displaySource(types, false))
 	}
 	if all == nil {
@@ -191,7 +195,8 @@ func assignments(keywords elixir.Value) elixir.Value {
 	for _, item := range keywords.Items {
 		name, value, _ := item.Pair()
 		if value.Text != "" {
-			value.Kind, value.Text = elixir.String, name+"="+value.Text
+			value.Kind = elixir.String
+			value.Text = name + "=" + value.Text
 		}
 		list.Items = append(list.Items, value)
 	}

@@ -66,32 +66,40 @@ flags except --demo-for, --epmd-port, --output and --color.`
 		if !isDemo {
 			return run(cmd, args)
 		}
-		ctx := cmd.Context()
-		if duration > 0 {
-			timed, cancel := context.WithTimeout(ctx, duration)
-			defer cancel()
-			ctx = timed
+		port, err := input.Port(fs.Lookup("epmd-port").Value.String())
+		if err != nil { // the flag isn't set
+			port = epmd.DefaultPort
 		}
-		d := &demo{
-			app:      a,
-			p:        out.Printer(a),
-			events:   eventlog.New(out.Printer(a)),
-			cookie:   rand.Text(),
-			duration: duration,
-			port:     epmd.DefaultPort,
-			up:       map[string]bool{},
-		}
-		if port, err := input.Port(fs.Lookup("epmd-port").Value.String()); err == nil {
-			d.port = port
-		}
-		err := d.run(ctx)
-		stopped := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
-		if err != nil && (ctx.Err() == nil || !stopped) {
-			return fmt.Errorf("demo: %w", err)
-		}
-		return nil
+		return runDemo(cmd.Context(), a, out.Printer(a), duration, port)
 	}
 	return cmd
+}
+
+// runDemo runs the demo until ctx is done or, if duration isn't zero, for that long.
+func runDemo(ctx context.Context, a *cli.App, p output.Printer, duration time.Duration, epmdPort int) error {
+	if duration > 0 {
+		timed, cancel := context.WithTimeout(ctx, duration)
+		defer cancel()
+		ctx = timed
+	}
+	d := &demo{
+		app:      a,
+		p:        p,
+		events:   eventlog.New(p),
+		cookie:   rand.Text(),
+		duration: duration,
+		port:     epmdPort,
+		up:       map[string]bool{},
+	}
+	err := d.run(ctx)
+	if err == nil {
+		return nil
+	}
+	isContextError := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+	if isContextError && ctx.Err() != nil { // the normal end
+		return nil
+	}
+	return fmt.Errorf("demo: %w", err)
 }
 
 // demo runs three nodes and prints the events of the first one. It is not safe for concurrent use.
@@ -136,22 +144,35 @@ func (d *demo) run(ctx context.Context) error {
 	if err := d.watch(ctx, 2); err != nil {
 		return err
 	}
-	if err := d.printText("# %s leaves\n", names[2]); err != nil {
+	if err := d.restart(ctx, nodes, 2); err != nil {
 		return err
 	}
-	service.Leave(nodes[2], service.ShutdownTime)
+	if err := d.printNextSteps(dashboard); err != nil {
+		return err
+	}
+	return d.watch(ctx, -1)
+}
+
+// restart stops node i and starts it again, and prints the events of both steps.
+func (d *demo) restart(ctx context.Context, nodes []*node.Node, i int) error {
+	name := demoNodes()[i]
+	if err := d.printText("# %s leaves\n", name); err != nil {
+		return err
+	}
+	service.Leave(nodes[i], service.ShutdownTime)
 	if err := d.watch(ctx, 1); err != nil {
 		return err
 	}
-	if err := d.printText("# %s comes back\n", names[2]); err != nil {
+	if err := d.printText("# %s comes back\n", name); err != nil {
 		return err
 	}
-	if err := d.start(ctx, nodes, 2); err != nil {
+	if err := d.start(ctx, nodes, i); err != nil {
 		return err
 	}
-	if err := d.watch(ctx, 2); err != nil {
-		return err
-	}
+	return d.watch(ctx, 2)
+}
+
+func (d *demo) printNextSteps(dashboard *admin.Server) error {
 	env := ""
 	if d.port != epmd.DefaultPort {
 		env = fmt.Sprintf("ERL_EPMD_PORT=%d ", d.port)
@@ -160,10 +181,7 @@ func (d *demo) run(ctx context.Context) error {
 	if d.duration > 0 {
 		end = "for " + d.duration.String()
 	}
-	if err := d.printText(nextSteps, env, d.cookie, names[0], dashboard.Addrs()[0], end); err != nil {
-		return err
-	}
-	return d.watch(ctx, -1)
+	return d.printText(nextSteps, env, d.cookie, demoNodes()[0], dashboard.Addrs()[0], end)
 }
 
 // nextSteps suggests commands to try. Showing the cookie is safe, because it is generated for the demo.
@@ -208,32 +226,37 @@ func (d *demo) start(ctx context.Context, nodes []*node.Node, i int) error {
 // watch prints events until the number of connected peers equals count, and then for one more second. If count is
 // negative, it prints them until ctx is done.
 func (d *demo) watch(ctx context.Context, count int) error {
-	var later <-chan struct{}
-	pause, cancel := context.WithCancel(ctx)
-	defer cancel()
-	for {
-		if len(d.up) == count && later == nil {
-			pause, cancel = context.WithTimeout(ctx, time.Second)
-			defer cancel()
-			later = pause.Done()
-		}
-		ev, err := d.sub.Next(pause)
+	for len(d.up) != count {
+		ev, err := d.sub.Next(ctx)
 		if err != nil {
-			if later != nil && ctx.Err() == nil {
-				return nil
-			}
 			return err
 		}
-		switch ev := ev.(type) {
-		case events.NodeUp:
-			d.up[ev.Node] = true
-		case events.NodeDown:
-			delete(d.up, ev.Node)
-		}
-		if err := d.events.Print(eventjson.New("", ev)); err != nil {
+		if err := d.show(ev); err != nil {
 			return err
 		}
 	}
+	pause, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	for {
+		ev, err := d.sub.Next(pause)
+		if err != nil {
+			return ctx.Err() // nil if only the pause is over
+		}
+		if err := d.show(ev); err != nil {
+			return err
+		}
+	}
+}
+
+// show prints an event, and updates d.up.
+func (d *demo) show(ev events.Event) error {
+	switch ev := ev.(type) {
+	case events.NodeUp:
+		d.up[ev.Node] = true
+	case events.NodeDown:
+		delete(d.up, ev.Node)
+	}
+	return d.events.Print(eventjson.New("", ev))
 }
 
 // printText prints a message if the output format is text. The other formats contain only events.
