@@ -59,6 +59,7 @@ func TestPeerOfGoNodeThatIsNotCheckedIsNeverOK(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			seed, peer := nodetest.Pair(t, named("seed@127.0.0.1"))
+			synctest.Wait() // until seed has finished its side of the handshake
 			peer.Suspend()
 			lines, _ := examine(t, c.limit, seed.Name())
 			require.Equal(t, []string{
