@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 	"unicode"
+	"unicode/utf8"
 
 	"ergo.services/ergo/gen"
 
@@ -21,6 +22,7 @@ import (
 // sent instead, because it uses different keys and formats. So the value is encoded as usual, and the term is compared with
 // the JSON: parts that appear in the JSON are kept, omitted fields are removed, and masked parts are replaced by their masks.
 // To detect a part that the JSON merely reformats, the filter changes that part in a copy and checks if the JSON changes too.
+// All of this is an inference, and programs depend on its results, so it should not be extended.
 
 // withJSONFilter wraps encode so that, if Encoder.ForJSON is set, a value of type t reveals no more than its JSON does.
 func withJSONFilter(t reflect.Type, encode encodeFunc) encodeFunc {
@@ -52,16 +54,26 @@ func withoutHiddenKeys(t reflect.Type, encode encodeFunc) encodeFunc {
 	if len(hidden) == 0 {
 		return encode
 	}
+	return withRewrite(encode, func(_ *Encoder, _ reflect.Value, term any) (any, error) {
+		if m, ok := term.(Map); ok {
+			term = slices.DeleteFunc(m, func(p Pair) bool { return hidden[snakeCase(displayText(p.Key))] })
+		}
+		return term, nil
+	})
+}
+
+// withRewrite wraps encode so that, if Encoder.ForJSON is set, the term of a value is passed through rewrite.
+func withRewrite(encode encodeFunc, rewrite func(e *Encoder, v reflect.Value, term any) (any, error)) encodeFunc {
 	return func(e *Encoder, dst []byte, v reflect.Value, depth int) ([]byte, error) {
 		if !e.ForJSON {
 			return encode(e, dst, v, depth)
 		}
 		term, err := e.termOf(encode, v, depth)
+		if err == nil && !isNull(term) {
+			term, err = rewrite(e, v, term)
+		}
 		if err != nil {
 			return dst, err
-		}
-		if m, ok := term.(Map); ok {
-			term = slices.DeleteFunc(m, func(p Pair) bool { return hidden[snakeCase(displayText(p.Key))] })
 		}
 		return e.append(dst, term, depth)
 	}
@@ -79,8 +91,11 @@ func hasOwnJSON(t reflect.Type) bool {
 		return f.Anonymous && name != "" && name != "-" && isPlainStruct(f.Type) &&
 			reflect.PointerTo(structOf(f.Type)).Implements(jsonMarshalerType)
 	}
-	return p.Implements(jsonMarshalerType) || p.Implements(textMarshalerType) && send != asText ||
-		t.Kind() == reflect.Struct && slices.ContainsFunc(reflect.VisibleFields(t), isNamedInJSON)
+	usesText := p.Implements(textMarshalerType) && send != asText
+	if p.Implements(jsonMarshalerType) || usesText {
+		return true
+	}
+	return t.Kind() == reflect.Struct && slices.ContainsFunc(reflect.VisibleFields(t), isNamedInJSON)
 }
 
 // A deferred encodes a value later. A convertFunc returns one if it needs the Encoder's settings, which it can't access
@@ -100,42 +115,40 @@ func (convert convertFunc) filtered(t reflect.Type) convertFunc {
 
 func filterLikeJSON(t reflect.Type, encode encodeFunc) encodeFunc {
 	canCopy := !hasResource(t)
-	return func(e *Encoder, dst []byte, v reflect.Value, depth int) ([]byte, error) {
-		if !e.ForJSON {
-			return encode(e, dst, v, depth)
-		}
-		term, err := e.termOf(encode, v, depth)
-		if err != nil {
-			return dst, err
-		}
-		if isNull(term) {
-			return e.append(dst, term, depth)
-		}
+	return withRewrite(encode, func(e *Encoder, v reflect.Value, term any) (any, error) {
 		shown, err := jsonOf(v)
 		if err != nil && (isEmpty(v) || isZero(v)) { // an unset value hides nothing, and JSON may omit it without calling the method
-			return e.append(dst, term, depth)
+			return term, nil
 		}
 		if err != nil {
-			return dst, &ValueError{What: "the JSON of " + t.String(), Err: err}
+			return nil, &ValueError{What: "the JSON of " + t.String(), Err: err}
 		}
 		var dropped []string
-		whole := jsonPart{value: v, scope: shown, dropped: &dropped}
+		whole := jsonPart{value: v, findings: make(map[string]bool), dropped: &dropped}
 		if canCopy {
-			whole.try = memoized(func(e edit) (any, bool) {
-				edited, _ := jsonOf(editedCopy(v, e.apply))
-				return edited, false
-			})
+			whole.jsonWith = func(other reflect.Value) any {
+				changed, _ := jsonOf(other)
+				return changed
+			}
+			whole.isStable = sync.OnceValue(func() bool { return reflect.DeepEqual(whole.jsonWith(copyOf(v)), shown) })
 		}
-		if term = whole.filter(term, shown); len(dropped) > 0 && e.Dropped != nil {
+		term = whole.filter(term, shown)
+		if len(dropped) > 0 && e.Dropped != nil {
 			slices.Sort(dropped)
 			e.Dropped(t, slices.Compact(dropped))
 		}
-		return e.append(dst, term, depth)
-	}
+		return term, nil
+	})
 }
 
 // jsonOf encodes v with encoding/json and parses the result.
 func jsonOf(v reflect.Value) (shown any, err error) {
+	switch t := v.Type(); {
+	case t == stringType && utf8.ValidString(v.String()):
+		return v.String(), nil
+	case v.CanInt() && t.PkgPath() == "":
+		return json.Number(strconv.FormatInt(v.Int(), 10)), nil
+	}
 	err = safe.Recover(func() error {
 		text, err := json.Marshal(addressable(v).Addr().Interface())
 		if err == nil {
@@ -149,83 +162,66 @@ func jsonOf(v reflect.Value) (shown any, err error) {
 // jsonPart is a value whose JSON comes from a custom method, or a part of such a value.
 type jsonPart struct {
 	value reflect.Value
-	scope any   // the JSON of the outermost value, or the rows of the innermost element; see filterElements
-	path  []any // the position of the part's JSON in scope
-	try   trial // nil if no edited copy can be made
+	path  string // the same for corresponding parts of a collection's elements
+	key   string // the key of the innermost element's row
+	trial *trial // made when it is first needed
 
-	keepsJSON bool      // inside an element or an interface, where a reformatted value with its own key keeps the JSON's format
-	dropped   *[]string // collects the fields that are omitted although the JSON may show them
+	// jsonWith returns the JSON that the outermost value would have if this part were replaced by other. It is nil if no
+	// modified copy can be made.
+	jsonWith func(other reflect.Value) any
+
+	// isStrict is set inside elements, interfaces and partly hidden structs that were moved. There, a part with its own key
+	// keeps the format of the JSON, and any other part is only sent if the JSON contains its value.
+	isStrict bool
+
+	isStable func() bool     // false if the JSON is random, or depends on a pointer's identity
+	findings map[string]bool // shared by all parts; see ask
+	dropped  *[]string       // collects the fields that are omitted although the JSON may show them
 }
 
-// An edit changes a value in place. Edits with the same name make the same change.
-type edit struct {
-	name  string
-	apply func(reflect.Value)
+// canTry reports whether a change of the JSON is evidence that it shows p.value in another format.
+func (p jsonPart) canTry() bool { return !p.isStrict && p.jsonWith != nil && p.isStable() }
 
-	checkOthers bool // also find out whether editing an element changes the JSON of other elements
-}
-
-// A trial edits a part in a copy of the outermost value, and returns the part's scope in the JSON of that copy. elsewhere
-// reports that the edit changes only JSON outside of a collection, or that it changes the rows of other elements.
-type trial func(edit) (scope any, elsewhere bool)
-
-// memoized returns a trial that makes each edit only once.
-func memoized(try trial) trial {
-	results := make(map[string]func() (any, bool))
-	return func(e edit) (any, bool) {
-		if results[e.name] == nil {
-			results[e.name] = sync.OnceValues(func() (any, bool) { return try(e) })
-		}
-		return results[e.name]()
-	}
-}
-
-// canTry reports whether trials are meaningful. They aren't if the JSON is random, or depends on a pointer's identity.
-func (p jsonPart) canTry() bool {
-	return p.try != nil && !p.isNoticed(edit{apply: func(reflect.Value) {}})
-}
-
-// isNoticed reports whether an edit changes the JSON.
-func (p jsonPart) isNoticed(e edit) bool {
-	scope, _ := p.try(e)
-	return !reflect.DeepEqual(scope, p.scope)
-}
-
-// inner returns the jsonPart for a value inside p.value. Given a copy of p.value, reach applies an edit to that value.
-func (p jsonPart) inner(v reflect.Value, name string, reach func(outer reflect.Value, apply func(reflect.Value))) jsonPart {
+// inner returns the jsonPart for a value inside p.value. replace returns a copy of p.value with another such value.
+func (p jsonPart) inner(v reflect.Value, name string, replace func(other reflect.Value) reflect.Value) jsonPart {
 	inner := p
-	if inner.value = v; p.try != nil {
-		inner.try = func(e edit) (any, bool) {
-			return p.try(edit{name + "/" + e.name, func(outer reflect.Value) { reach(outer, e.apply) }, e.checkOthers})
-		}
+	inner.value = v
+	inner.path += "/" + name
+	inner.trial = new(trial)
+	if p.jsonWith != nil {
+		inner.jsonWith = func(other reflect.Value) any { return p.jsonWith(replace(other)) }
 	}
 	return inner
 }
 
 // field returns the jsonPart for a struct field. The path to the field must not contain a nil pointer.
-func (p jsonPart) field(index []int) jsonPart {
-	return p.inner(p.value.FieldByIndex(index), fmt.Sprint(index), func(outer reflect.Value, apply func(reflect.Value)) {
-		apply(fieldAt(outer, index))
+func (p jsonPart) field(name string, index []int) jsonPart {
+	return p.inner(p.value.FieldByIndex(index), name, func(other reflect.Value) reflect.Value {
+		outer := copyOf(p.value)
+		fieldAt(outer, index).Set(other)
+		return outer
 	})
 }
 
 // indirect follows pointers and interfaces that aren't nil.
 func (p jsonPart) indirect() jsonPart {
-	v := p.value
-	if v.Kind() != reflect.Pointer && v.Kind() != reflect.Interface || v.IsNil() {
-		return p
-	}
-	t := v.Elem().Type()
-	if v.Kind() == reflect.Interface {
-		if p.keepsJSON = true; hasResource(t) {
-			p.try = nil
+	switch v := p.value; {
+	case v.Kind() == reflect.Pointer && !v.IsNil():
+		return p.inner(v.Elem(), "*", func(other reflect.Value) reflect.Value { return addressable(other).Addr() }).indirect()
+	case v.Kind() == reflect.Interface && !v.IsNil():
+		p.isStrict = true
+		if hasResource(v.Elem().Type()) {
+			p.jsonWith = nil
 		}
+		return p.inner(v.Elem(), v.Elem().Type().String(), copyOf).indirect()
 	}
-	return p.inner(v.Elem(), fmt.Sprintf("%p", t), func(outer reflect.Value, apply func(reflect.Value)) {
-		if !outer.IsNil() && outer.Elem().Type() == t { // other elements of a collection may hold other types
-			editElements(outer, apply)
-		}
-	}).indirect()
+	return p
+}
+
+func copyOf(v reflect.Value) reflect.Value {
+	other := reflect.New(v.Type()).Elem()
+	other.Set(v)
+	return other
 }
 
 // filterInner is like filter, but for a nested value, whose encoder has already filtered term against the value's own JSON.
@@ -240,45 +236,37 @@ func (p jsonPart) filterInner(term, shown any) any {
 // filter removes or masks the parts of term that don't appear in shown, which is the parsed JSON of p.value.
 func (p jsonPart) filter(term, shown any) any {
 	p = p.indirect()
-	v, plan := p.value, planOf(p.value.Type())
+	plan := planOf(p.value.Type())
 	m, isMap := term.(Map)
-	list, _ := term.(List)
+	isRecord := isMap && !isScalar(m.module())
 	object, isObject := shown.(map[string]any)
-	array, _ := shown.([]any)
-	asWhole := p
-	if p.keepsJSON {
-		asWhole.try = nil
-	}
-	before := len(*p.dropped)
+	showsNothing := shown == nil || isEmpty(reflect.ValueOf(shown))
 	switch {
-	case isNull(term), isEmpty(v) && (shown == nil || isEmpty(reflect.ValueOf(shown))):
+	case isNull(term), isEmpty(p.value) && showsNothing:
 		return term
 	case plan.send == asOptional:
-		return p.field(plan.optional.value).filterInner(term, shown)
-	case plan.send == byAdapter && !asWhole.isShown(term, shown):
-		if inner, _ := plan.adapter.value(v); inner != nil {
-			p.value, p.try = reflect.ValueOf(inner), nil
+		return p.field("value", plan.optional.value).filterInner(term, shown)
+	case plan.send == byAdapter && !p.isShown(term, shown):
+		if inner, _ := plan.adapter.value(p.value); inner != nil {
+			p.value, p.jsonWith = reflect.ValueOf(inner), nil
 			return p.filterInner(term, shown)
 		}
-	case plan.send == byMethod && isMap && isObject && !isScalar(m.module()):
+	case plan.send == byMethod && isRecord && isObject:
 		return p.filterPairs(m, object)
 	case plan.send != byKind:
-	case v.Kind() == reflect.Struct && isMap && !isScalar(m.module()):
-		if m = p.filterFields(m, shown); len(m) > 0 || isObject {
-			return m
-		}
-		*p.dropped = (*p.dropped)[:before] // the JSON is sent instead, so nothing is lost
-		return shown
-	case v.Kind() == reflect.Map && v.Type().Key().Kind() == reflect.String && isMap && isObject && len(object) == len(m),
-		len(list) > 0 && len(list) == len(array) && v.Kind() != reflect.Map:
-		if term, ok := p.filterElements(term, p.path); ok {
-			return term
+	case p.value.Kind() == reflect.Struct && isRecord:
+		return p.filterStruct(m, shown)
+	case hasRowForEach(p.value, term, shown):
+		if kept := p.filterElements(term, shown); kept != nil {
+			return kept
 		}
 		return shown
-	case hasFields(term) && !p.isUnchangedIn(shown) && (hasExtraValues(term, shown) || p.hasIgnoredField(term)):
-		return shown
+	case hasFields(term) && !p.isUnchangedIn(shown): // a collection that was regrouped
+		if hasExtraValues(term, shown) || p.hasIgnoredField(term) {
+			return shown
+		}
 	}
-	if asWhole.isShown(term, shown) {
+	if p.isShown(term, shown) {
 		return term
 	}
 	return shown
@@ -289,79 +277,52 @@ func (p jsonPart) drop(field string) {
 	*p.dropped = append(*p.dropped, cmp.Or(p.value.Type().Name(), "struct")+"."+field)
 }
 
-// filterFields filters the map that encodes a struct. MarshalJSON may have renamed, moved or combined the fields.
-func (p jsonPart) filterFields(m Map, shown any) Map {
+// filterStruct filters the map that encodes a struct, or replaces it if the JSON is something else, such as a name or a pair.
+func (p jsonPart) filterStruct(m Map, shown any) any {
+	if object, isObject := shown.(map[string]any); isObject {
+		return p.filterFields(m, object, shown)
+	}
+	if p.isStrict {
+		return shown
+	}
+	before := len(*p.dropped)
+	if kept := p.filterFields(m, nil, shown); len(kept) > 0 {
+		return kept
+	}
+	*p.dropped = (*p.dropped)[:before] // the JSON is sent instead, so nothing is lost
+	return shown
+}
+
+// filterFields filters the map that encodes a struct. A field is looked up in ownKeys. If it isn't there, MarshalJSON may have
+// renamed or moved it, or combined it with others.
+func (p jsonPart) filterFields(m Map, ownKeys map[string]any, shown any) Map {
 	info, _ := structInfoOf(p.value.Type())
-	object, isObject := shown.(map[string]any)
+	_, isObject := shown.(map[string]any)
 	var kept Map
 	for _, pair := range m {
 		name := displayText(pair.Key)
 		i := info.find(name)
 		if i < 0 { // __struct__, or a key from the field tagged "rest"
-			if pair.Key == any(structKey) && isObject || textsOf(shown).contain(List{[]byte(name), pair.Value}) {
+			isModule := pair.Key == any(structKey)
+			if isModule && isObject || textsOf(shown).contain(List{[]byte(name), pair.Value}) {
 				kept = append(kept, pair)
-			} else if pair.Key != any(structKey) {
+			} else if !isModule {
 				p.drop(name)
 			}
 			continue
 		}
 		f := &info.fields[i]
-		field := p.field(f.index)
+		field := p.field(f.goName, f.index)
 		names := []string{f.jsonName, f.goName, name, strings.ToLower(f.goName[:1]) + f.goName[1:]}
-		if n := slices.IndexFunc(names, func(name string) bool { _, ok := object[name]; return ok }); n >= 0 {
-			field.path = append(slices.Clip(p.path), names[n])
-			kept = append(kept, Pair{pair.Key, field.filterInner(pair.Value, object[names[n]])})
-		} else if term, isHidden := field.filterMoved(pair.Value, isObject); term != nil {
+		if n := slices.IndexFunc(names, func(name string) bool { _, ok := ownKeys[name]; return ok }); n >= 0 {
+			kept = append(kept, Pair{pair.Key, field.filterInner(pair.Value, ownKeys[names[n]])})
+		} else if term := field.filterMoved(pair.Value, shown); term != nil {
 			kept = append(kept, Pair{pair.Key, term})
-		} else if !isHidden {
+		} else if !field.isIgnored() {
 			p.drop(f.goName)
 		}
 	}
 	return kept
-}
-
-// filterMoved filters a field that has no key of its own in the JSON. Finding its value there isn't enough, because another
-// field may have the same value. It must be in a part that changes with the field. If the field may not be sent, filterMoved
-// returns nil, and reports whether the JSON is known not to show it.
-func (p jsonPart) filterMoved(term any, inObject bool) (kept any, isHidden bool) {
-	if !p.canTry() {
-		return nil, false
-	}
-	without, elsewhere := p.try(p.clearOrFill())
-	m, isMap := term.(Map)
-	switch inner := p.indirect(); {
-	case reflect.DeepEqual(p.scope, without):
-		return nil, !elsewhere
-	case elsewhere && !hasFields(term): // the change may be in a total, so only the value itself is evidence
-		if !slices.ContainsFunc(leavesOf(term), isBoolean) && textsOf(changes(p.scope, without)).contain(term) {
-			return term, false
-		}
-		return nil, false
-	case isEmpty(p.value) && inObject: // it was omitted only because it is empty
-		return term, false
-	case !hasFields(term):
-		if p.isShown(term, p.scope) && p.isShown(term, changes(p.scope, without)) {
-			return term, false
-		}
-	case p.isIn(p.scope):
-		return term, false
-	case planOf(inner.value.Type()).send != byKind:
-	case isMap && inner.value.Kind() == reflect.Struct:
-		if m = inner.filterFields(m, []any{p.scope}); len(m) > 0 { // the keys of the JSON belong to the outer struct
-			return m, false
-		}
-	case slices.Contains([]reflect.Kind{reflect.Slice, reflect.Array, reflect.Map}, inner.value.Kind()):
-		kept, _ = inner.filterElements(term, findTables(inner.value, p.scope, without, nil)...)
-	}
-	return kept, isEmpty(p.value)
-}
-
-// clearOrFill returns an edit that clears p.value, or fills it if it is empty.
-func (p jsonPart) clearOrFill() edit {
-	if isEmpty(p.value) {
-		return edit{"fill", func(v reflect.Value) { v.SetZero(); fill(v) }, true}
-	}
-	return edit{"clear", reflect.Value.SetZero, true}
 }
 
 func isBoolean(term any) bool { return term == any(atomTrue) || term == any(atomFalse) }
@@ -373,31 +334,6 @@ func hasFields(term any) bool {
 	}
 	list, _ := term.(List)
 	return slices.ContainsFunc(list, hasFields)
-}
-
-// changes returns the parts of the JSON a that are different in the JSON b.
-func changes(a, b any) (parts []any) {
-	objectA, _ := a.(map[string]any)
-	objectB, _ := b.(map[string]any)
-	arrayA, _ := a.([]any)
-	arrayB, _ := b.([]any)
-	if reflect.DeepEqual(a, b) {
-		return nil
-	}
-	if len(objectB) == 0 && (len(arrayB) == 0 || len(arrayA) != len(arrayB)) || objectA == nil && arrayA == nil {
-		return []any{a}
-	}
-	for key, value := range objectA {
-		if other, ok := objectB[key]; ok {
-			parts = append(parts, changes(value, other)...)
-		} else {
-			parts = append(parts, key, value)
-		}
-	}
-	for i := range min(len(arrayA), len(arrayB)) {
-		parts = append(parts, changes(arrayA[i], arrayB[i])...)
-	}
-	return parts
 }
 
 // filterPairs filters the map from a MarshalETF method, whose keys needn't match the struct's fields.
@@ -422,7 +358,7 @@ func (p jsonPart) filterPairs(m Map, object map[string]any) (kept Map) {
 // isIn reports whether the value's own JSON is a part of shown.
 func (p jsonPart) isIn(shown any) bool {
 	own, err := jsonOf(p.value)
-	return err == nil && containsJSON(shown, func(x any) bool { return reflect.DeepEqual(x, own) })
+	return err == nil && slices.ContainsFunc(partsOf(shown), func(m jsonMember) bool { return reflect.DeepEqual(m.value, own) })
 }
 
 // isUnchangedIn is like isIn, but returns false if the value's own JSON comes from a custom method.
@@ -445,15 +381,13 @@ func (p jsonPart) isObfuscated() bool {
 	const first, second = 1<<22 + 37, 1<<23 + 37 // equal low bits, so that a bitmask type prints the same flag names
 	v := p.value
 	if isWrapper(v.Type()) {
-		return p.field([]int{0}).isObfuscated()
+		return p.field("value", []int{0}).isObfuscated()
 	}
-	if !v.CanInt() && !v.CanUint() && !v.CanFloat() || planOf(v.Type()).send != byKind || !p.canTry() {
+	isNumber := v.CanInt() || v.CanUint() || v.CanFloat()
+	if !isNumber || planOf(v.Type()).send != byKind || !p.canTry() {
 		return false
 	}
-	textsWith := func(n int) jsonTexts {
-		scope, _ := p.try(edit{name: strconv.Itoa(n), apply: func(v reflect.Value) { v.Set(reflect.ValueOf(n).Convert(v.Type())) }})
-		return textsOf(scope)
-	}
+	textsWith := func(n int) jsonTexts { return textsOf(p.jsonWith(reflect.ValueOf(n).Convert(v.Type()))) }
 	before, hasChanged := textsWith(first), false
 	for text := range textsWith(second) {
 		if before[text] > 0 {
@@ -481,21 +415,10 @@ func (p jsonPart) isDistinguished() bool {
 	if !p.canTry() {
 		return false
 	}
-	isTried, key := false, KeyOf(p.value.Interface())
-	for i, other := range neighbors(p.value) {
-		if KeyOf(other.Interface()) == key {
-			continue
-		}
-		isTried = p.isNoticed(edit{name: fmt.Sprint("neighbor ", i), apply: func(v reflect.Value) {
-			if others := neighbors(v); i < len(others) {
-				v.Set(others[i])
-			}
-		}})
-		if !isTried {
-			break
-		}
-	}
-	return isTried
+	key, with := KeyOf(p.value.Interface()), p.jsonWith(p.value)
+	others := slices.DeleteFunc(neighbors(p.value), func(other reflect.Value) bool { return KeyOf(other.Interface()) == key })
+	isUnnoticed := func(other reflect.Value) bool { return reflect.DeepEqual(with, p.jsonWith(other)) }
+	return len(others) > 0 && !slices.ContainsFunc(others, isUnnoticed)
 }
 
 // neighbors returns values that differ from v in one digit, or in one part of a time.
@@ -533,13 +456,17 @@ type jsonTexts map[string]int
 
 func textsOf(shown any) jsonTexts {
 	texts := make(jsonTexts)
-	containsJSON(shown, func(x any) bool {
-		switch x.(type) {
-		case string, json.Number, bool:
+	for _, m := range partsOf(shown) {
+		if m.key != "" {
+			texts[m.key]++
+		}
+		switch x := m.value.(type) {
+		case string:
+			texts[x]++
+		case json.Number, bool:
 			texts[fmt.Sprint(x)]++
 		}
-		return false
-	})
+	}
 	return texts
 }
 
@@ -603,19 +530,24 @@ func words(s string) string {
 	return " " + strings.Join(strings.FieldsFunc(s, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }), " ") + " "
 }
 
-// containsJSON reports whether matches returns true for shown or for any key or value nested in it.
-func containsJSON(shown any, matches func(any) bool) bool {
-	switch x := shown.(type) {
-	case []any:
-		if slices.ContainsFunc(x, func(elem any) bool { return containsJSON(elem, matches) }) {
-			return true
+// partsOf returns a JSON value and all values in it, from the outside in.
+func partsOf(shown any) []jsonMember {
+	parts := []jsonMember{{value: shown}}
+	for i := 0; i < len(parts); i++ {
+		object, _ := parts[i].value.(map[string]any)
+		for key, value := range object {
+			parts = append(parts, jsonMember{key, value})
 		}
-	case map[string]any:
-		for key, value := range x {
-			if matches(key) || containsJSON(value, matches) {
-				return true
-			}
+		array, _ := parts[i].value.([]any)
+		for _, row := range array {
+			parts = append(parts, jsonMember{value: row})
 		}
 	}
-	return matches(shown)
+	return parts
+}
+
+// A jsonMember is a value and its key, which is empty for the outermost value and for the rows of an array.
+type jsonMember struct {
+	key   string
+	value any
 }

@@ -333,7 +333,7 @@ func showValues[K comparable](lines map[K]orderLine) any {
 }
 
 func TestForJSONKeepsMovedFieldsOfElements(t *testing.T) {
-	const a, b = `%{count: 2, gift: true, sku: "mug"}`, `%{count: 7, gift: false, sku: "cap"}`
+	const a, b = `%{count: 2, sku: "mug"}`, `%{count: 7, sku: "cap"}`
 	mug, hat := orderLine{"mug", 2, 2, true, true}, orderLine{"cap", 7, 2, false, false}
 	lines, public := []orderLine{mug, hat}, showEach(orderLine.public)
 	sorted := func(compare func(a, b orderLine) int) func([]orderLine) any {
@@ -356,7 +356,7 @@ func TestForJSONKeepsMovedFieldsOfElements(t *testing.T) {
 					return map[string]any{"nick": p.Name, "playing": p.Alive}
 				}
 				return v.(interface{ public() any }).public()
-			})), "[" + a + ", " + b + `, %{alive: true, name: "Ann"}]`},
+			})), "[" + a + ", " + b + `, %{name: "Ann"}]`},
 			"sorted by a hidden field": {under(key, lines, sorted(func(a, b orderLine) int {
 				return cmp.Compare(fmt.Sprint(a.Fraud), fmt.Sprint(b.Fraud))
 			})), "[" + b + ", " + a + "]"},
@@ -371,7 +371,7 @@ func TestForJSONKeepsMovedFieldsOfElements(t *testing.T) {
 				for _, l := range lines {
 					most, anyFraud = max(most, l.Stock+10), anyFraud || l.Fraud
 				}
-				return showEach(func(l orderLine) any { return []any{l.public(), most, anyFraud} })(lines)
+				return showEach(func(l orderLine) any { return map[string]any{"line": l.public(), "most": most, "any": anyFraud} })(lines)
 			}), "[" + a + ", " + b + "]"},
 			"sorted by a renamed field": {under(key, lines, sorted(func(a, b orderLine) int { return b.Count - a.Count })), "[" + b + ", " + a + "]"},
 			"zero is invalid": {under(key, []struct{ Level urgency }{{1}, {2}}, showEach(func(l struct{ Level urgency }) any {
@@ -379,7 +379,7 @@ func TestForJSONKeepsMovedFieldsOfElements(t *testing.T) {
 			})), "[%{level: 1}, %{level: 2}]"},
 			"reformatted": {under(key, lines, showEach(func(l orderLine) any {
 				return map[string]any{"count": float64(l.Count) / 100, "left": (time.Duration(l.Stock) * time.Second).String()}
-			})), "[%{count: 0.02, stock: 2}, %{count: 0.07, stock: 2}]"},
+			})), "[%{count: 0.02}, %{count: 0.07}]"},
 		} {
 			got, err := forJSON(tt.in)
 			require.NoError(t, err, "%s under %s", name, key)
@@ -389,7 +389,7 @@ func TestForJSONKeepsMovedFieldsOfElements(t *testing.T) {
 }
 
 func TestForJSONFollowsReshapedCollections(t *testing.T) {
-	const a, b = `%{count: 2, gift: true, sku: "mug"}`, `%{count: 7, gift: false, sku: "cap"}`
+	const a, b = `%{count: 2, sku: "mug"}`, `%{count: 7, sku: "cap"}`
 	mug, hat := orderLine{"mug", 2, 2, true, true}, orderLine{"cap", 7, 2, false, false}
 	for name, tt := range map[string]struct {
 		in   any
@@ -402,13 +402,13 @@ func TestForJSONFollowsReshapedCollections(t *testing.T) {
 			}
 			return []any{m["mug"].public(), m["cap"].public()}
 		}), `%{"cap" => ` + b + `, "mug" => ` + a + "}"},
-		"columns": {view[[]orderLine]{[]orderLine{mug, hat}, func(lines []orderLine) any {
-			counts, gifts := map[string]int{}, []bool{}
+		"prices by name": {under("items", []orderLine{mug, hat}, func(lines []orderLine) any {
+			counts := make(map[string]int)
 			for _, l := range lines {
-				counts[l.SKU], gifts = l.Count, append(gifts, l.Gift)
+				counts[l.SKU] = l.Count
 			}
-			return map[string]any{"counts": counts, "gifts": gifts}
-		}}, "[" + a + ", " + b + "]"},
+			return counts
+		}), `%{"cap" => 7, "mug" => 2}`},
 		"grouped, with a hidden boolean": {under("lines", []player{{"Ann", true, true}}, func(all []player) any {
 			return map[string]any{"red": []any{all[0].public()}}
 		}), `%{"red" => [%{"alive" => true, "name" => "Ann"}]}`},
@@ -417,6 +417,70 @@ func TestForJSONFollowsReshapedCollections(t *testing.T) {
 		require.NoError(t, err, name)
 		require.Equal(t, "%{lines: "+tt.want+"}", got, name)
 	}
+}
+
+func TestForJSONSendsRowsThatAreNotObjectsAsTheyAre(t *testing.T) {
+	lines := []orderLine{{"mug", 2, 2, true, true}, {"cap", 7, 2, false, false}}
+	for want, show := range map[string]func(orderLine) any{
+		`["mug", "cap"]`:           func(l orderLine) any { return l.SKU },
+		`[1002, 1007]`:             func(l orderLine) any { return 1000 + l.Count },
+		`[["mug", 2], ["cap", 7]]`: func(l orderLine) any { return []any{l.SKU, l.Count} },
+	} {
+		for _, key := range []string{"lines", "items"} {
+			got, err := forJSON(under(key, lines, showEach(show)))
+			require.NoError(t, err)
+			require.Equal(t, "%{lines: "+want+"}", got, key)
+		}
+	}
+}
+
+func TestForJSONHidesWhatOnlyDecidesWhatIsShown(t *testing.T) {
+	type member struct {
+		Name              string
+		Online, Invisible bool
+		Status            int
+		LeftAt            *time.Time
+	}
+	show := func(m member) any {
+		return map[string]any{"nick": m.Name, "online": m.Online && !m.Invisible && m.Status != 2 && m.LeftAt == nil}
+	}
+	nested := func(m member) any { return map[string]any{"user": show(m)} }
+	for name, payload := range map[string]func(member) any{
+		"list":         func(m member) any { return under("lines", []member{m}, showEach(show)) },
+		"moved list":   func(m member) any { return under("items", []member{m}, showEach(show)) },
+		"nested rows":  func(m member) any { return under("lines", []member{m}, showEach(nested)) },
+		"moved struct": func(m member) any { return under("owner", m, show) },
+		"interface":    func(m member) any { return under("lines", any(m), func(m any) any { return show(m.(member)) }) },
+	} {
+		offline, err := forJSON(payload(member{Name: "Ann"}))
+		require.NoError(t, err)
+		require.Contains(t, offline, `name: "Ann"`, name)
+		for _, hiding := range []member{{"Ann", true, true, 0, nil}, {"Ann", true, false, 2, nil}, {"Ann", true, false, 0, new(time.Now())}} {
+			got, err := forJSON(payload(hiding))
+			require.NoError(t, err)
+			require.Equal(t, offline, got, "%s: %+v", name, hiding)
+		}
+	}
+}
+
+func TestForJSONKeepsRenamedTimesAndEmptyValuesOfElements(t *testing.T) {
+	type note struct {
+		Text, Title     string
+		Likes           int
+		Written, Edited time.Time
+	}
+	at := time.Date(2026, 2, 3, 4, 5, 6, 0, time.UTC)
+	got, err := forJSON(under("lines", []note{{Written: at, Edited: at.Add(time.Hour)}}, showEach(func(n note) any {
+		return struct {
+			Body, Changed  string
+			Heading        string `json:",omitempty"`
+			Stars, Created int64
+		}{n.Text, n.Edited.Format(time.RFC3339), n.Title, int64(n.Likes), n.Written.Unix()}
+	})))
+	require.NoError(t, err)
+	want, err := termOf(struct{ Lines []note }{[]note{{Written: at, Edited: at.Add(time.Hour)}}})
+	require.NoError(t, err)
+	require.Equal(t, FormatElixir(want, 1000), got)
 }
 
 type seat struct {
@@ -489,14 +553,15 @@ func TestForJSONReportsFieldsThatItCannotJudge(t *testing.T) {
 		in   any
 		want []string
 	}{
-		{under("lines", lines, showEach(orderLine.public)), nil},
+		{under("lines", lines, showEach(orderLine.public)), []string{"orderLine.Gift"}},
+		{under("lines", lines, showEach(func(l orderLine) any { return map[string]any{"name": l.SKU, "gift": l.Gift} })), nil},
 		{sealed{"secret"}, nil},
 		{login{"ada", "secret", true}, []string{"login.Hash"}},
 		{&lockedLogin{Name: "ada", Hash: "secret"}, []string{"lockedLogin.Hash"}},
 		{operator{"ada", "secret"}, []string{"operator.key"}},
 		{view[[]orderLine]{lines, func(lines []orderLine) any {
 			return map[string]any{"lines": []any{lines[0].public()}, "stock": lines[0].Stock}
-		}}, []string{"orderLine.Stock"}},
+		}}, []string{"orderLine.Gift", "orderLine.Stock"}},
 	} {
 		var got []string
 		e := Encoder{ForJSON: true, Dropped: func(_ reflect.Type, fields []string) { got = append(got, fields...) }}

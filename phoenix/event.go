@@ -24,10 +24,12 @@ const eventStruct gen.Atom = "Elixir.Phoenix.Socket.Broadcast"
 
 // BroadcastEvent sends an event to all clients of a channel, like MyAppWeb.Endpoint.broadcast/3. The payload must be a
 // struct or a map that can be represented as JSON. It is converted as by etf.Marshal, but fields tagged json:"-" are
-// omitted, and so is what a MarshalJSON method is found to hide (see ForJSON in [etf.Encoder]). If that is unclear for a
-// field, it is omitted too, and a warning is logged once for the type. A json.RawMessage is replaced by the value that it
-// contains, so to send exactly what json.Marshal returns, pass that as the payload. Clients receive dates, times and decimals
-// as strings.
+// omitted. Clients receive dates, times and decimals as strings.
+//
+// If a type in the payload has a MarshalJSON method, call json.Marshal and pass the result as a json.RawMessage. Clients then
+// receive exactly that JSON. Only this form and the tags keep a secret. As a convenience, other payloads are filtered by
+// comparing them with their JSON (see ForJSON in [etf.Encoder]), which can miss a hidden field. If the result is unclear
+// for a field, it is omitted, and a warning is logged once for the type.
 //
 // Processes that subscribe to the topic receive a %Phoenix.Socket.Broadcast{}, even on nodes without the phoenix
 // library. Before the first event is sent to a node, BroadcastEvent checks whether that node has the library. See

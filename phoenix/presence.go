@@ -39,7 +39,7 @@ func (p *Presence) List(ctx context.Context, topic string, v any) error {
 
 // Track marks this program as present in a topic, under a key such as the name of a user or a service. The metadata
 // must be a struct or a map that can be represented as JSON. Because browsers receive it, it is converted like the
-// payload of [PubSub.BroadcastEvent], which omits what json.Marshal hides. The entry remains until
+// payload of [PubSub.BroadcastEvent], which explains how to keep secrets. The entry remains until
 // [Tracked.Close] is called or the node stops.
 //
 // Track waits until a connected node runs the Presence, so a program can call it at startup. If ctx is done first,
