@@ -213,6 +213,13 @@ type Config struct {
 	// published.
 	Logger *slog.Logger
 
+	// StartAttrs are added to the message that the node logs when it has started. Package daemon adds the program's name
+	// and version.
+	StartAttrs []slog.Attr
+
+	// PeerLogLevel is the level at which the node logs that a peer is up or down. If nil, slog.LevelInfo is used.
+	PeerLogLevel slog.Leveler
+
 	// Console receives the output and log messages of functions that this node calls on other nodes. If nil,
 	// they are written to Logger.
 	Console io.Writer

@@ -117,8 +117,7 @@ func (n *Node) start(ctx context.Context) error {
 	n.tasks.Go(func() { n.tls.Watch(n.ctx) }) // exits during Shutdown
 	n.startEngine()
 	n.peers.Serve(n.listener)
-	n.log.Info("node started",
-		"name", string(n.name), "address", n.listener.Addr().String(), "creation", n.creation, "hidden", n.cfg.Hidden)
+	n.logStarted()
 	if err := n.addNamingConn(ctx); err != nil {
 		return err
 	}
@@ -134,6 +133,14 @@ func (n *Node) addNamingConn(ctx context.Context) error {
 		return err
 	}
 	return n.Connect(ctx, n.cfg.NamedBy)
+}
+
+func (n *Node) logStarted() {
+	details := []any{"name", string(n.name), "address", n.listener.Addr().String(), "creation", n.creation, "hidden", n.cfg.Hidden}
+	for _, attr := range n.cfg.StartAttrs {
+		details = append(details, attr)
+	}
+	n.log.Info("node started", details...)
 }
 
 func (n *Node) listen(context.Context) (err error) {
@@ -198,6 +205,7 @@ func (n *Node) startProcesses(context.Context) (err error) {
 		MaxOpen:       n.cfg.maxRelations,
 		TLS:           n.tls,
 		Logger:        n.log,
+		ChangeLevel:   n.cfg.PeerLogLevel,
 		Greeting:      n.kernel.InSync(),
 		Busy:          n.requestDelaySend,
 		Dial:          n.dial,

@@ -117,10 +117,19 @@ func (r *runner) run(ctx context.Context, fs *pflag.FlagSet) error {
 		return fmt.Errorf("run: %w", err)
 	}
 	active.useSettings(r.App)
+	if err := r.configure(ctx, &cfg, active); err != nil {
+		return fmt.Errorf("run: %w", err)
+	}
+	if err := r.serve(ctx, fs, cfg, active); err != nil {
+		return fmt.Errorf("run %s: %w", cmp.Or(cfg.Name, node.DefaultName), err)
+	}
+	return nil
+}
+
+// configure adapts the configuration that was read to the program, and to its parent if it has one.
+func (r *runner) configure(ctx context.Context, cfg *node.Config, active *activeConfig) error {
 	if r.program.ShowsNodes != nil && r.program.ShowsNodes() {
-		cfg.Logger = cli.OnlyWhenDebugging(cfg.Logger, func(message string) bool {
-			return (message == "node up" || message == "node down") && !r.waiting.Load()
-		})
+		cfg.PeerLogLevel = shownPeerLevel{logLevel: active.level, waiting: &r.waiting}
 	}
 	if r.program.Log != nil {
 		r.program.Log(r.Log.Synchronous(cfg.Logger, slog.LevelDebug))
@@ -128,28 +137,38 @@ func (r *runner) run(ctx context.Context, fs *pflag.FlagSet) error {
 	// The program also uses this logger, as Node.Logger, and may exit right after logging an error. So write errors at once.
 	cfg.Logger = r.Log.Synchronous(cfg.Logger, slog.LevelError)
 	if r.program.Configure != nil {
-		if err := active.customize(ctx, &cfg, r.program.Configure); err != nil {
-			return fmt.Errorf("run: %w", err)
+		if err := active.customize(ctx, cfg, r.program.Configure); err != nil {
+			return err
 		}
 	}
 	if r.program.Parent != nil {
-		r.program.Parent.Configure(ctx, &cfg)
+		r.program.Parent.Configure(ctx, cfg)
 	} else {
 		memory.LimitHeap() // a child sets no limit, because it shares its container's memory with the BEAM
 	}
-	cfg.Logger = cli.WithAttrsFor(cmp.Or(cfg.Logger, slog.Default()), "node started",
+	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
+	cfg.StartAttrs = append(cfg.StartAttrs,
 		slog.String("program", cmp.Or(r.Name, "gonode")), slog.String("version", cli.ReadBuild(debug.ReadBuildInfo()).Version))
-	StartEPMD(r.App, &cfg)
-	if cfg.Name == "" || cfg.Name == node.DefaultName {
-		if err := checkDefaultName(cfg.Hidden, active.config.Topologies); err != nil {
-			return fmt.Errorf("run: %w", err)
-		}
-		cfg.Yield = true // don't displace a node on another host that also has the default name
+	StartEPMD(r.App, cfg)
+	if cfg.Name != "" && cfg.Name != node.DefaultName {
+		return nil
 	}
-	if err := r.serve(ctx, fs, cfg, active); err != nil {
-		return fmt.Errorf("run %s: %w", cmp.Or(cfg.Name, node.DefaultName), err)
+	cfg.Yield = true // don't displace a node on another host that also has the default name
+	return checkDefaultName(cfg.Hidden, active.config.Topologies)
+}
+
+// shownPeerLevel is the level for logging that a peer is up or down, if Program.Follow prints the same news.
+type shownPeerLevel struct {
+	logLevel slog.Leveler // the minimum level of the log
+	waiting  *atomic.Bool // see runner.waiting
+}
+
+// Level implements slog.Leveler. It hides the messages, unless Follow has yet to start or the user is debugging.
+func (l shownPeerLevel) Level() slog.Level {
+	if l.waiting.Load() || l.logLevel.Level() <= slog.LevelDebug {
+		return slog.LevelInfo
 	}
-	return nil
+	return slog.LevelDebug
 }
 
 // checkDefaultName returns an error if the default node name can't work, because the node is visible and discovers its

@@ -60,25 +60,6 @@ func newLogHandler(w io.Writer, format string, level slog.Leveler, color bool) s
 	return slog.NewTextHandler(w, opts)
 }
 
-// OnlyWhenDebugging returns a logger that drops the messages for which redundant returns true, unless the debug level
-// of log is enabled. redundant may be called from any goroutine.
-func OnlyWhenDebugging(log *slog.Logger, redundant func(message string) bool) *slog.Logger {
-	return slog.New(editor{log.Handler(), func(r *slog.Record) bool {
-		return !redundant(r.Message) || log.Enabled(context.Background(), slog.LevelDebug)
-	}})
-}
-
-// WithAttrsFor returns a logger that adds attributes to the records that have the given message.
-func WithAttrsFor(log *slog.Logger, message string, attrs ...slog.Attr) *slog.Logger {
-	return slog.New(editor{log.Handler(), func(r *slog.Record) bool {
-		if r.Message == message {
-			*r = r.Clone()
-			r.AddAttrs(attrs...)
-		}
-		return true
-	}})
-}
-
 // editor is a handler that changes or drops records before it passes them on.
 type editor struct {
 	slog.Handler

@@ -34,6 +34,7 @@ type Config struct {
 	TLS           *tlsdist.TLS  // secures inbound connections; nil if they aren't encrypted
 	Conn          dist.Config   // configures all connections
 	Logger        *slog.Logger
+	ChangeLevel   slog.Leveler // the level for logging that a peer is up or down; nil means slog.LevelInfo
 	Processes     Processes
 
 	// Greeting is sent to every visible peer before any other signal.
@@ -257,6 +258,9 @@ func (ps *Peers) run(c *Conn, wire *dist.Conn) {
 // logChange logs that a peer is up or down.
 func (ps *Peers) logChange(c *Conn, message string, details ...any) {
 	level := slog.LevelInfo
+	if ps.cfg.ChangeLevel != nil {
+		level = ps.cfg.ChangeLevel.Level()
+	}
 	if c.Visitor() {
 		level = slog.LevelDebug
 	}
