@@ -3,7 +3,7 @@
 // It only calls Erlang/OTP functions, loads no code, and gives every query a timeout. A pulse (pulse.go) is a cheap,
 // periodic query that finds the members and reads their counters. All other queries are jobs (jobs.go): Erlang
 // programs that the nodes interpret, each on its own schedule. If Config.Seed is set, all queries go through one member,
-// the gateway, unless that is a Go node (route.go).
+// the gateway, unless that is a Go node or the member isn't a BEAM (route.go).
 //
 // # Copying
 //

@@ -169,6 +169,9 @@ func (s *Survey) queryPulse(ctx context.Context, name, via string) (pulseResult,
 	var results []etf.Raw
 	err := call(ctx, "lists", "zipwith3", &results, arguments(name, skipFiles)...)
 	r := read(results, pulseQueries, begin, time.Now())
+	if errors.Is(err, errSilent) && !isErlang {
+		err = s.explainSilence(ctx, name)
+	}
 	// A Go node refuses unknown functions as if it were down while it starts, and all functions while it drains.
 	isRefused := errors.Is(err, gen.ErrNoConnection)
 	var goResult goNode

@@ -8,6 +8,7 @@ import (
 
 	"ergo.services/ergo/gen"
 
+	"gonode/dist"
 	"gonode/dist/handshake"
 	"gonode/etf"
 	"gonode/internal/inspect/health"
@@ -20,6 +21,9 @@ import (
 // An Erlang gateway relays all queries. A Go gateway can't, so we connect to each of its peers. If that fails, another
 // peer relays the queries.
 func (s *Survey) route(name string) string {
+	if s.gateway != "" && s.ignoresRelayedQueries(name) {
+		return name
+	}
 	gateway := s.nodes[s.gateway]
 	if gateway == nil || !gateway.Foreign {
 		return s.gateway
@@ -33,6 +37,33 @@ func (s *Survey) route(name string) string {
 		}
 	}
 	return name
+}
+
+// ignoresRelayedQueries reports whether our own handshake with a member has shown that it isn't a BEAM. Relayed queries may
+// time out on such a node, whereas our own fail at once. The caller must hold the lock.
+func (s *Survey) ignoresRelayedQueries(name string) bool {
+	n := s.nodes[name]
+	if n == nil || !n.Opaque || n.needsRelay {
+		return false
+	}
+	return s.cfg.Node.PeerLacks(name, dist.FlagSpawn)
+}
+
+// handshakeTime limits how long explainSilence delays a pulse. The attempt to connect continues afterwards.
+const handshakeTime = time.Second
+
+// explainSilence returns the error for a relayed query that has timed out: errSilent, or dist.ErrUnsupported if the member
+// isn't a BEAM. An Erlang gateway doesn't reveal the flags of its peers, so explainSilence connects to the member.
+func (s *Survey) explainSilence(ctx context.Context, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
+	defer cancel()
+	if err := s.cfg.Node.Connect(ctx, name); err != nil {
+		return errSilent
+	}
+	if s.cfg.Node.PeerLacks(name, dist.FlagSpawn) {
+		return dist.ErrUnsupported
+	}
+	return errSilent
 }
 
 // routeTo is like route, but takes the lock.
