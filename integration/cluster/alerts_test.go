@@ -198,6 +198,10 @@ func alertStories() map[string]alertStory {
 			series: map[string]string{`gonode_ready{instance="%"}`: except},
 			alerts: []string{`{alertname="GonodeNotReady"}`}, by: "7m",
 		},
+		"there are too few members": {
+			series: map[string]string{`gonode_ready{instance="%"}`: except, `gonode_problems{instance="%",kind="min_members"}`: during},
+			alerts: []string{`{alertname="GonodeNotReady"}`}, by: "7m",
+		},
 		"a rolling update": {
 			series: map[string]string{
 				`gonode_ready{instance="1"}`:            "_x20 0x5 1x94",

@@ -36,6 +36,19 @@ func TestBadDayReportsEachCauseOnce(t *testing.T) {
 			harness.OneReleaseAlone(t, func(t *testing.T, c *harness.Cluster) { callersTimeOut(t, c, prom) })
 		},
 	}
+	for name, outage := range map[string]func(*shop){
+		"release can't boot":        (*shop).releaseCannotBoot,
+		"Go program can't boot":     (*shop).goProgramCannotBoot,
+		"kill after a scale-up":     (*shop).killAfterScaleUp,
+		"rollback":                  (*shop).rollback,
+		"replacement lacks library": (*shop).replacementLacksLibrary,
+		"lasting gap":               (*shop).lastingGap,
+		"callers give up":           (*shop).callersGiveUp,
+	} {
+		tests[name] = func(t *testing.T) {
+			harness.OneReleaseAlone(t, func(_ *testing.T, c *harness.Cluster) { outage(newShop(c, prom)) })
+		}
+	}
 	for source, setUp := range map[string]func(*badDay){
 		"gossip": (*badDay).useGossip, "dns": (*badDay).useDNS, "postgres": (*badDay).usePostgres,
 	} {
@@ -164,7 +177,7 @@ func (d *badDay) memberHangs() {
 func (d *badDay) cutOff() {
 	d.hosts.unplug(1)
 	d.expect(d.timeout(2), d.timeout(3), tooFew)
-	d.pages([]string{"missing " + d.name(2), "missing " + d.name(3)}, d.missing(1))
+	d.pages([]string{"missing " + d.name(2), "missing " + d.name(3), "min_members"}, d.missing(1))
 	d.repair(func() { d.hosts.plug(1) }, d.up(2), d.up(3), enough)
 }
 
@@ -177,13 +190,12 @@ func (d *badDay) wrongCookie() {
 	d.repair(func() { d.start(2, d.memberFlags) }, d.up(2))
 }
 
-// tooFewMembers causes no problem event, because members that have stopped cleanly have ten minutes to return.
 func (d *badDay) tooFewMembers() {
 	d.stop(2)
 	d.stop(3)
 	d.list()
 	d.expect(tooFew)
-	d.pages(nil, "GonodeNotReady: Not ready: host1")
+	d.pages([]string{"min_members"}, "GonodeNotReady: Not ready: host1")
 	d.repair(func() { d.start(2, d.memberFlags); d.list(2) }, d.up(2), enough)
 }
 
@@ -218,7 +230,7 @@ func (d *badDay) start(host int, flags string) {
 	d.nodes[host] = d.cluster.Shell(fmt.Sprintf("exec ip netns exec %s gonode run --name %s --epmd embedded --tick-time 12s --http unix:%s %s",
 		d.hosts.name(host), d.name(host), httpSocket(d.cluster, instance), flags))
 	d.prom.scrape(d.cluster, instance)
-	// The order matters, because the health checks take a node that starts after them for the replacement of a lost one.
+	// The order matters, because the health checks take a node that starts after them for part of a deployment.
 	harness.Eventually(d.t, instance+" has started", func() bool { return strings.Contains(d.nodes[host].Stderr.String(), "node started") })
 }
 

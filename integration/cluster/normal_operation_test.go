@@ -18,6 +18,21 @@ import (
 	"gonode/internal/testkit/freeport"
 )
 
+// TestVisitorsAndDrainingNodesPageNobody is the part of a normal day that needs nodes with an application.
+func TestVisitorsAndDrainingNodesPageNobody(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		if !needs.Asked("minutes") {
+			newShop(c, nil).visitorsAndDrainingNode()
+			return
+		}
+		prom := startPrometheus(t, "2s")
+		newShop(c, prom).visitorsAndDrainingNode()
+		prom.sees(t, "gonode_ready")
+		prom.clears(t)
+	})
+}
+
 // TestNormalDayReportsNothing starts, restarts, replaces and stops nodes while Go nodes with different strategies are running.
 // They must log no warning and report no problem, except for the one that still lists a stopped node. In `make test-all`,
 // Prometheus scrapes them, and no alert may fire.
@@ -139,7 +154,7 @@ func (d discoveryScenario) run(c *harness.Cluster, instance string) *harness.Pro
 	stop(two)
 	two = start("shop2")
 	stopNew()
-	stopNew = deploy("api2")
+	deploy("api2") // this one keeps running, because it is an outage if the last application stops
 
 	for range 10 {
 		probe, err := net.Dial("tcp", address)
@@ -151,7 +166,6 @@ func (d discoveryScenario) run(c *harness.Cluster, instance string) *harness.Pro
 	shell.Halt()
 
 	stop(one)
-	stopNew()
 	stop(two)
 	if d.emptied != nil {
 		d.emptied()
