@@ -135,7 +135,8 @@ func AddHealth(m *Members, c health.Cluster, gone []health.Change, asked time.Ti
 	m.Gaps = append([]health.Gap{}, c.Gaps...) // an empty array in JSON, not null
 	m.Problems = health.Merge(c, health.Find(c))
 	m.Checked, m.NotChecked = health.Checked(c)
-	m.Changes, m.Resolved = health.Changes(c, gone), health.Resolved(gone)
+	m.Changes = health.Changes(c, gone)
+	m.Resolved = health.Resolved(gone)
 	m.Asked = Timestamp(asked)
 }
 

@@ -26,10 +26,8 @@ func NewPrivate(page http.Handler) *Private {
 // ServeHTTP implements http.Handler. It refuses cross-origin requests.
 func (p *Private) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Referrer-Policy", "no-referrer")
-	site := r.Header.Get("Sec-Fetch-Site")
-	isCrossSite := site == "cross-site" || site == "same-site"
 	switch {
-	case isCrossSite || r.Header.Get("Origin") != "" && r.Header.Get("Origin") != "http://"+r.Host:
+	case isFromOtherSite(r):
 		http.Error(w, "this page can't be used by other sites", http.StatusForbidden)
 	case r.URL.Path == p.OneTimePath && p.used.CompareAndSwap(false, true):
 		http.Redirect(w, r, p.Path, http.StatusSeeOther)
@@ -38,4 +36,13 @@ func (p *Private) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		http.Error(w, "use the full URL that gonode open printed", http.StatusNotFound)
 	}
+}
+
+// isFromOtherSite reports whether a browser has sent the request on behalf of another origin.
+func isFromOtherSite(r *http.Request) bool {
+	if site := r.Header.Get("Sec-Fetch-Site"); site == "cross-site" || site == "same-site" {
+		return true
+	}
+	origin := r.Header.Get("Origin")
+	return origin != "" && origin != "http://"+r.Host
 }

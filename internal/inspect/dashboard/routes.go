@@ -77,14 +77,21 @@ func serveTop(source Source) http.HandlerFunc {
 // websites can't send the request, because browsers require a CORS preflight for DELETE.
 func serveDismiss(source Source) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		from, err := netip.ParseAddrPort(r.RemoteAddr)
-		switch isRemote := err == nil && !from.Addr().Unmap().IsLoopback(); {
-		case isRemote:
+		if isRemote(r) {
 			web.WriteText(w, http.StatusForbidden, "only users of this host can dismiss nodes\n")
-		case source.Dismiss(r.PathValue("node")):
-			w.WriteHeader(http.StatusNoContent)
-		default:
-			web.WriteText(w, http.StatusNotFound, "no node with that name has left the cluster\n")
+			return
 		}
+		wasKnown := source.Dismiss(r.PathValue("node"))
+		if !wasKnown {
+			web.WriteText(w, http.StatusNotFound, "no node with that name has left the cluster\n")
+			return
+		}
+		w.WriteHeader(http.StatusNoContent)
 	}
+}
+
+// isRemote reports whether a request comes from another host. A client of a Unix socket has no IP address.
+func isRemote(r *http.Request) bool {
+	from, err := netip.ParseAddrPort(r.RemoteAddr)
+	return err == nil && !from.Addr().Unmap().IsLoopback()
 }

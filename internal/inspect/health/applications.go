@@ -31,24 +31,37 @@ func notRunning(v *view) (found []Problem) {
 	roles := v.byRole()
 	for _, role := range slices.Sorted(maps.Keys(roles)) {
 		nodes := slices.DeleteFunc(roles[role], func(n *Node) bool { return n.Scan.Release == "" })
-		running := map[string]int{}
+		usual := usualApplications(nodes)
 		for _, n := range nodes {
-			for _, a := range n.Scan.Applications {
-				if a.Running {
-					running[a.Name]++
-				}
+			if n.isBooting() || n.Ending != "" {
+				continue
 			}
-		}
-		usual := slices.DeleteFunc(applications(nodes), func(name string) bool { return 2*running[name] <= len(nodes)-1 })
-		for _, n := range nodes {
 			absent := slices.DeleteFunc(slices.Clone(usual), func(name string) bool { return !slices.Contains(n.Scan.Stopped, name) })
-			isBooting := len(n.Scan.Starting) > 0 || n.scannedBefore(n.started().Add(settleTime))
-			if len(absent) > 0 && !isBooting && n.Ending == "" {
+			if len(absent) > 0 {
 				found = append(found, v.notRunningProblem(n, mainApplication(absent)))
 			}
 		}
 	}
 	return found
+}
+
+// usualApplications returns the applications that run on more than half of the nodes, not counting one that lacks them.
+func usualApplications(nodes []*Node) []string {
+	running := map[string]int{}
+	for _, n := range nodes {
+		for _, a := range n.Scan.Applications {
+			if a.Running {
+				running[a.Name]++
+			}
+		}
+	}
+	others := len(nodes) - 1
+	return slices.DeleteFunc(applications(nodes), func(name string) bool { return 2*running[name] <= others })
+}
+
+// isBooting reports whether the node may still have been starting its applications at the time of its latest scan.
+func (n *Node) isBooting() bool {
+	return len(n.Scan.Starting) > 0 || n.scannedBefore(n.started().Add(settleTime))
 }
 
 func (v *view) notRunningProblem(n *Node, application string) Problem {

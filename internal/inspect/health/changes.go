@@ -47,7 +47,8 @@ func (n *Node) Figures() *Figures {
 		f.Mailbox = last.Services[0].Waiting
 	}
 	if s := recent(n.Samples, 1); s != nil && n.Outcomes[QueryProcesses].State != Failed {
-		f.Blocked, f.Sampled = new(s[0].blocked()), s[0].At
+		f.Blocked = new(s[0].blocked())
+		f.Sampled = s[0].At
 		for _, m := range s[0].Mailboxes {
 			f.Mailbox = max(f.Mailbox, m.Messages)
 		}
@@ -73,8 +74,15 @@ func cpuUsage(first, last Pulse) *float64 {
 // mainApplication picks a well-known application, such as rabbit, from names. If there is none, it returns the first name,
 // or "" if names is empty.
 func mainApplication(names []string) string {
-	i := slices.IndexFunc(names, func(name string) bool { return slices.Contains(products, name) })
-	return append(names, "")[max(i, 0)]
+	for _, name := range names {
+		if slices.Contains(products, name) {
+			return name
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return names[0]
 }
 
 // product returns the name and version of an Erlang node's main application.
@@ -113,38 +121,10 @@ func Resolved(journal []Change) (ended []Change) {
 // Changes lists when the current nodes started and when former nodes left, newest first. gone holds the departures
 // recorded by a Journal. Nodes that started within a few minutes of each other are combined into one change.
 func Changes(c Cluster, gone []Change) []Change {
-	const together = 5 * time.Minute
 	v := newView(c)
-	var started []*Node
-	at := map[*Node]time.Time{}
-	for i := range v.Nodes {
-		if last, ok := v.Nodes[i].Latest(); ok && !v.Nodes[i].Temporary {
-			started = append(started, &v.Nodes[i])
-			at[&v.Nodes[i]] = last.Started.Truncate(time.Second)
-		}
-	}
-	slices.SortStableFunc(started, func(a, b *Node) int { return at[b].Compare(at[a]) })
 	all := []Change{}
-	for len(started) > 0 {
-		n := 1
-		for n < len(started) && at[started[n-1]].Sub(at[started[n]]) < together {
-			n++
-		}
-		change := Change{Time: at[started[0]]}
-		product := started[0].product()
-		for _, one := range started[:n] {
-			change.Nodes = append(change.Nodes, one.Name)
-			if one.product() != product {
-				product = ""
-			}
-		}
-		slices.Sort(change.Nodes)
-		change.Text = list(v.shorts(change.Nodes)) + " started"
-		if product != "" {
-			change.Text += " with " + product
-		}
-		all = append(all, change)
-		started = started[n:]
+	for _, nodes := range v.startedTogether() {
+		all = append(all, v.startOf(nodes))
 	}
 	for _, change := range gone {
 		if change.Ended == "" {
@@ -156,4 +136,45 @@ func Changes(c Cluster, gone []Change) []Change {
 		return cmp.Or(b.Time.Compare(a.Time), slices.Compare(a.Nodes, b.Nodes))
 	})
 	return all[:min(len(all), maxChanges)]
+}
+
+// startedTogether groups the nodes that started within a few minutes of each other. Groups and nodes are sorted newest first.
+func (v *view) startedTogether() (groups [][]*Node) {
+	const together = 5 * time.Minute
+	var nodes []*Node
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if _, hasResponded := n.Latest(); hasResponded && !n.Temporary {
+			nodes = append(nodes, n)
+		}
+	}
+	slices.SortStableFunc(nodes, func(a, b *Node) int { return b.startSecond().Compare(a.startSecond()) })
+	for i, n := range nodes {
+		if i == 0 || nodes[i-1].startSecond().Sub(n.startSecond()) >= together {
+			groups = append(groups, nil)
+		}
+		last := len(groups) - 1
+		groups[last] = append(groups[last], n)
+	}
+	return groups
+}
+
+func (n *Node) startSecond() time.Time { return n.started().Truncate(time.Second) }
+
+// startOf returns the change that records the start of nodes, which are sorted newest first.
+func (v *view) startOf(nodes []*Node) Change {
+	change := Change{Time: nodes[0].startSecond()}
+	product := nodes[0].product()
+	for _, n := range nodes {
+		change.Nodes = append(change.Nodes, n.Name)
+		if n.product() != product {
+			product = ""
+		}
+	}
+	slices.Sort(change.Nodes)
+	change.Text = list(v.shorts(change.Nodes)) + " started"
+	if product != "" {
+		change.Text += " with " + product
+	}
+	return change
 }

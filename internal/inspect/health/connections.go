@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 )
 
 var connectionsRule = rule{
@@ -15,51 +14,54 @@ var connectionsRule = rule{
 }
 
 // gaps finds members that aren't connected to each other.
-func gaps(v *view) []Problem {
-	var found []Problem
+func gaps(v *view) (found []Problem) {
 	for _, pair := range v.Apart {
-		if v.isLeaving(pair.Node) || v.isLeaving(pair.Peer) {
-			continue
+		if !v.isLeaving(pair.Node) && !v.isLeaving(pair.Peer) {
+			found = append(found, v.pairProblem(pair))
 		}
-		names := v.shorts([]string{pair.Node, pair.Peer})
-		found = append(found, Problem{
-			Kind:  KindGap,
-			Level: Bad,
-			Nodes: []string{pair.Node, pair.Peer},
-			Text:  names[0] + " and " + names[1] + " can't connect to each other",
-			Note:  "partly connected",
-			Why:   sentence(pair.Reason),
-			Fix:   "Run this command to find the cause.",
-			Run:   command("gonode doctor %s %s", pair.Node, pair.Peer),
-		})
 	}
 	for _, gap := range v.Gaps {
-		nodes, others := gap.Nodes, gap.Others
-		if len(nodes) > len(others) {
-			nodes, others = others, nodes
-		}
-		text := list(v.shorts(nodes)) + " and " + list(v.shorts(others)) + " aren't connected"
-		if len(nodes)+len(others) > 2 {
-			text = list(v.shorts(nodes)) + " isn't connected to " + list(v.shorts(others))
-			if len(nodes) > 1 {
-				text = strings.Replace(text, "isn't", "aren't", 1)
-			}
-		}
-		a, b := nodes[0], others[0]
-		found = append(found, Problem{
-			Kind:  KindGap,
-			Level: Bad,
-			Nodes: slices.Concat(nodes, others),
-			Text:  text,
-			Note:  "partly connected",
-			Why: "They were disconnected and haven't reconnected, or a firewall or different cookies prevent them from connecting. " +
-				"Each of them sees only part of the cluster.",
-			Fix: "Find the cause, and then reconnect them.",
-			Run: slices.Concat(command("gonode doctor %s %s", a, b),
-				command(`gonode call %s net_kernel connect_node "['%s']"`, a, b)),
-		})
+		found = append(found, v.gapProblem(gap))
 	}
 	return found
+}
+
+func (v *view) pairProblem(pair Pair) Problem {
+	names := v.shorts([]string{pair.Node, pair.Peer})
+	return Problem{
+		Kind:  KindGap,
+		Level: Bad,
+		Nodes: []string{pair.Node, pair.Peer},
+		Text:  names[0] + " and " + names[1] + " can't connect to each other",
+		Note:  "partly connected",
+		Why:   sentence(pair.Reason),
+		Fix:   "Run this command to find the cause.",
+		Run:   command("gonode doctor %s %s", pair.Node, pair.Peer),
+	}
+}
+
+func (v *view) gapProblem(gap Gap) Problem {
+	fewer, more := gap.Nodes, gap.Others
+	if len(fewer) > len(more) {
+		fewer, more = more, fewer
+	}
+	text := list(v.shorts(fewer)) + " " + plural(int64(len(fewer)), "isn't", "aren't") + " connected to " + list(v.shorts(more))
+	if len(more) == 1 {
+		text = list(v.shorts(fewer)) + " and " + list(v.shorts(more)) + " aren't connected"
+	}
+	a, b := fewer[0], more[0]
+	return Problem{
+		Kind:  KindGap,
+		Level: Bad,
+		Nodes: slices.Concat(fewer, more),
+		Text:  text,
+		Note:  "partly connected",
+		Why: "They were disconnected and haven't reconnected, or a firewall or different cookies prevent them from connecting. " +
+			"Each of them sees only part of the cluster.",
+		Fix: "Find the cause, and then reconnect them.",
+		Run: slices.Concat(command("gonode doctor %s %s", a, b),
+			command(`gonode call %s net_kernel connect_node "['%s']"`, a, b)),
+	}
 }
 
 // isLeaving reports whether a node is shutting down, or has just left.
@@ -73,8 +75,10 @@ func (v *view) isLeaving(name string) bool {
 // links finds connections whose send buffers were full in two consecutive samples.
 func links(v *view, n *Node) (found []Problem) {
 	samples := recent(n.Samples, 2)
-	for i := 0; samples != nil && i < len(samples[1].Links); i++ {
-		link := samples[1].Links[i]
+	if samples == nil {
+		return nil
+	}
+	for _, link := range samples[1].Links {
 		if !slices.ContainsFunc(samples[0].Links, func(l Link) bool { return l.Node == link.Node }) {
 			continue
 		}

@@ -102,19 +102,7 @@ const MaxGaps = 100
 // counts only if both nodes report it, because the connection may have come up between their two responses.
 func Gaps(unseen map[string][]string) []Gap {
 	names := slices.Sorted(maps.Keys(unseen))
-	// reported[i] holds the missing connections that node i reports, and apart[i] those that the peer confirms.
-	reported, apart := make([]bitset.Set, len(names)), make([]bitset.Set, len(names))
-	for i, name := range names {
-		for _, other := range unseen[name] {
-			if j, known := slices.BinarySearch(names, other); known {
-				reported[i].Add(j)
-				if reported[j].Has(i) {
-					apart[i].Add(j)
-					apart[j].Add(i)
-				}
-			}
-		}
-	}
+	apart := confirmed(unseen, names)
 	// Start with the nodes that have the most missing connections, so that an isolated node produces a single gap
 	// rather than one gap per peer.
 	order := make([]int, len(names))
@@ -129,6 +117,26 @@ func Gaps(unseen map[string][]string) []Gap {
 		}
 	}
 	return gaps
+}
+
+// confirmed returns, for each of the sorted names, the missing connections that the peer reports too.
+func confirmed(unseen map[string][]string, names []string) []bitset.Set {
+	reported := make([]bitset.Set, len(names))
+	apart := make([]bitset.Set, len(names))
+	for i, name := range names {
+		for _, other := range unseen[name] {
+			j, known := slices.BinarySearch(names, other)
+			if !known {
+				continue
+			}
+			reported[i].Add(j)
+			if reported[j].Has(i) {
+				apart[i].Add(j)
+				apart[j].Add(i)
+			}
+		}
+	}
+	return apart
 }
 
 // take returns the gap between the set others and the nodes that are disconnected from exactly that set. apart[i] holds the

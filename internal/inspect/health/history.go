@@ -1,7 +1,6 @@
 package health
 
 import (
-	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -38,14 +37,22 @@ type Trends struct {
 // Add records the latest pulse of a node. It ignores the node's first pulse, because computing CPU usage takes two pulses.
 func (h *History) Add(n *Node) {
 	pulses := recent(n.Pulses, 2)
-	isEarly := n.Scan == nil && len(n.Pulses) <= 3 // the first queries are still running, so the mailboxes would appear empty
-	if pulses == nil || pulses[1].Silent || isEarly {
+	if pulses == nil || pulses[1].Silent {
+		return
+	}
+	if n.Scan == nil && len(n.Pulses) <= 3 { // the first queries are still running, so the mailboxes would appear empty
 		return
 	}
 	f := n.Figures()
-	p := Point{pulses[1].At.Unix(), 0, f.Memory, f.Mailbox, *cmp.Or(f.Blocked, new(int64)), *cmp.Or(f.Errors, new(float64))}
+	p := Point{Time: pulses[1].At.Unix(), Memory: f.Memory, Mailbox: f.Mailbox}
+	if f.Blocked != nil {
+		p.Blocked = *f.Blocked
+	}
+	if f.Errors != nil {
+		p.Errors = *f.Errors
+	}
 	if cpu := cpuUsage(pulses[0], pulses[1]); cpu != nil {
-		p.CPU = math.Round(10**cpu) / 10
+		p.CPU = math.Round(*cpu*10) / 10
 	}
 	if h.nodes == nil {
 		h.nodes = map[string][]Point{}
@@ -83,7 +90,8 @@ func (h *History) Trends(now time.Time) Trends {
 	for _, series := range h.nodes {
 		span = max(span, now.Sub(time.Unix(series[0].Time, 0)))
 	}
-	step := max(minStep, (min(span, historyTime)/maxPoints + minStep - 1).Truncate(minStep))
+	exact := min(span, historyTime) / maxPoints
+	step := max(minStep, (exact + minStep - 1).Truncate(minStep)) // rounded up
 
 	t := Trends{Step: int64(step.Seconds()), Nodes: make(map[string][]Point, len(h.nodes))}
 	for name, series := range h.nodes {

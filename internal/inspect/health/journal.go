@@ -24,10 +24,11 @@ type Incident struct {
 
 // ids returns an incident ID for each node that p affects, or a single ID if p doesn't belong to particular nodes.
 func (p *Problem) ids() (ids []string) {
-	kind, nodes := p.Kind, p.Nodes
+	kind := p.Kind
 	if kind == KindSilent {
 		kind = KindMissing // a node that hangs is silent until its connection times out, and then missing
 	}
+	nodes := p.Nodes
 	if p.shared || len(nodes) == 0 {
 		nodes = []string{""}
 	}
@@ -44,16 +45,19 @@ func (j *Journal) Track(now time.Time, problems []Problem) (begun, ended []Incid
 	open := map[string]Incident{}
 	for _, p := range problems {
 		for i, id := range p.ids() {
-			before, known := j.open[id]
-			if _, isDone := open[id]; isDone || !known && i > 0 {
+			if _, isDone := open[id]; isDone {
 				continue
 			}
-			incident := before
-			if !known {
-				incident = Incident{ID: id, since: now}
+			before, wasOpen := j.open[id]
+			if i > 0 { // the other nodes only keep their earlier incidents open
+				if wasOpen {
+					open[id] = before
+				}
+				continue
 			}
-			if i == 0 && (p.Level == Bad || before.Level != Bad) {
-				incident.Problem = p
+			incident := Incident{ID: id, Problem: p, since: now}
+			if wasOpen {
+				incident = before.updated(p)
 			}
 			if incident.Level != before.Level {
 				begun = append(begun, incident)
@@ -63,13 +67,25 @@ func (j *Journal) Track(now time.Time, problems []Problem) (begun, ended []Incid
 	}
 	for _, id := range slices.Sorted(maps.Keys(j.open)) {
 		if _, still := open[id]; !still {
-			old := j.open[id]
-			ended = append(ended, old)
-			j.Add(Change{Time: now, Nodes: old.Nodes, Ended: old.Kind, Text: "Resolved after " + duration(now.Sub(old.since)) + ": " + old.Text})
+			ended = append(ended, j.open[id])
+			j.Add(j.open[id].resolved(now))
 		}
 	}
 	j.open = open
 	return begun, ended
+}
+
+// updated returns the incident with p as its latest report, unless that would lower its level.
+func (i Incident) updated(p Problem) Incident {
+	if p.Level == Bad || i.Level != Bad {
+		i.Problem = p
+	}
+	return i
+}
+
+// resolved returns the journal entry for the end of the incident.
+func (i Incident) resolved(now time.Time) Change {
+	return Change{Time: now, Nodes: i.Nodes, Ended: i.Kind, Text: "Resolved after " + duration(now.Sub(i.since)) + ": " + i.Text}
 }
 
 // Add records a change, and drops the oldest one if the journal is full.

@@ -122,13 +122,12 @@ func Find(c Cluster) []Problem {
 	all := newView(c)
 	bad, warnings := []Problem{}, []Problem{}
 	for _, r := range all.rules {
-		v := *all
-		v.connected = slices.DeleteFunc(slices.Clone(v.connected), func(n *Node) bool { return n.outcome(r.needs).State == Failed })
-		for _, p := range r.find(&v) {
-			p.Text, p.Why, p.Fix, p.Note = Printable(p.Text), Printable(p.Why), Printable(p.Fix), Printable(p.Note)
-			isTemporary := len(p.Nodes) > 0 && v.byName[p.Nodes[0]] != nil && v.byName[p.Nodes[0]].Temporary
-			if p.Level == Warn || isTemporary { // a problem on a remote shell doesn't affect the application, so it is only a warning
+		for _, p := range r.find(all.answering(r.needs)) {
+			p.makePrintable()
+			if all.isOnShell(p) { // it doesn't affect the application
 				p.Level = Warn
+			}
+			if p.Level == Warn {
 				warnings = append(warnings, p)
 			} else {
 				bad = append(bad, p)
@@ -138,29 +137,49 @@ func Find(c Cluster) []Problem {
 	return append(bad, warnings...)
 }
 
+func (p *Problem) makePrintable() {
+	p.Text = Printable(p.Text)
+	p.Why = Printable(p.Why)
+	p.Fix = Printable(p.Fix)
+	p.Note = Printable(p.Note)
+}
+
 // Merge combines the problems that three or more nodes have in common, for the dashboard.
 func Merge(c Cluster, found []Problem) []Problem {
-	v := newView(c)
-	same := map[string][]Problem{}
+	type likeness struct{ level, many string }
+	alike := map[likeness][]Problem{}
 	for _, p := range found {
-		same[p.Level+p.many] = append(same[p.Level+p.many], p)
+		if p.many != "" {
+			key := likeness{p.Level, p.many}
+			alike[key] = append(alike[key], p)
+		}
 	}
+	v := newView(c)
 	merged := []Problem{}
+	isMerged := map[likeness]bool{}
 	for _, p := range found {
-		all, isOpen := same[p.Level+p.many]
-		var nodes []string
-		for i := 0; p.many != "" && i < len(all); i++ {
-			nodes = append(nodes, all[i].Nodes[0])
+		key := likeness{p.Level, p.many}
+		if isMerged[key] {
+			continue
 		}
-		if nodes = slices.Compact(nodes); len(nodes) >= 3 {
-			delete(same, p.Level+p.many) // the other problems in this group are listed in Each, so skip them
-			p.Nodes, p.Service, p.Each, p.Text = nodes, "", all, Printable(list(v.shorts(nodes))+" "+p.many)
+		if nodes := firstNodes(alike[key]); len(nodes) >= 3 {
+			isMerged[key] = true
+			p.Nodes = nodes
+			p.Service = ""
+			p.Each = alike[key]
+			p.Text = Printable(list(v.shorts(nodes)) + " " + p.many)
 		}
-		if isOpen {
-			merged = append(merged, p)
-		}
+		merged = append(merged, p)
 	}
 	return merged
+}
+
+// firstNodes returns the first node of each problem, without consecutive repeats.
+func firstNodes(problems []Problem) (nodes []string) {
+	for _, p := range problems {
+		nodes = append(nodes, p.Nodes[0])
+	}
+	return slices.Compact(nodes)
 }
 
 // perNode returns a function that runs the given checks on each connected node, and sets Problem.Nodes in the results.
@@ -211,6 +230,22 @@ func newView(c Cluster) *view {
 	}
 	v.short = Names(names)
 	return v
+}
+
+// answering returns a copy of v without the connected nodes on which any of the queries has failed.
+func (v *view) answering(queries []Query) *view {
+	narrowed := *v
+	narrowed.connected = slices.DeleteFunc(slices.Clone(v.connected), func(n *Node) bool { return n.outcome(queries).State == Failed })
+	return &narrowed
+}
+
+// isOnShell reports whether a problem belongs to a remote shell or a script.
+func (v *view) isOnShell(p Problem) bool {
+	if len(p.Nodes) == 0 {
+		return false
+	}
+	n := v.byName[p.Nodes[0]]
+	return n != nil && n.Temporary
 }
 
 // shorts returns the display names of nodes.

@@ -130,8 +130,11 @@ func (r *Membership) hasErlangApplication() bool {
 // IsTemporary reports whether a node is a shell or a script that connected after monitoring began.
 func (r *Membership) IsTemporary(name string) bool {
 	m := r.present[name]
-	if m == nil || !m.visitor || m.joined.IsZero() || m.node.Scan == nil {
+	if m == nil || !m.visitor || m.joined.IsZero() {
 		return false
 	}
-	return len(applications([]*Node{m.node})) == 0 && m.applications == nil && r.hasErlangApplication()
+	if m.applications != nil || m.node.Scan == nil { // it is a job, or may be one
+		return false
+	}
+	return len(applications([]*Node{m.node})) == 0 && r.hasErlangApplication()
 }
