@@ -58,6 +58,7 @@ func queryGoNode(ctx context.Context, call evaluate.Call) (result goNode) {
 		Waiting:    f.Waiting,
 		Memory:     f.Memory,
 		Services:   f.Services,
+		Recent:     f.Recent,
 	}
 	return result
 }
