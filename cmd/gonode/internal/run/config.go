@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -72,26 +74,21 @@ func (f *rbacFlags) run(ctx context.Context, a *cli.App, fs *pflag.FlagSet) erro
 	if err != nil {
 		return &cli.UsageError{Err: err}
 	}
-	printed := make(map[string]bool)
+	var roles []string
 	for _, s := range sources.List() {
 		k, ok := s.Strategy.(*kubernetes.Strategy)
 		if !ok {
 			continue
 		}
-		role := k.Role(f.namespace, f.account)
-		if printed[role] {
-			continue
-		}
-		if len(printed) > 0 {
-			role = "---\n" + role
-		}
-		printed[role] = true
-		if _, err := io.WriteString(a.Stdout, role); err != nil {
-			return fmt.Errorf("write the output: %w", err)
+		if role := k.Role(f.namespace, f.account); !slices.Contains(roles, role) {
+			roles = append(roles, role)
 		}
 	}
-	if len(printed) == 0 {
+	if len(roles) == 0 {
 		return cli.WithHint(cli.Usagef("no topology uses the kubernetes strategy"), "use --strategy kubernetes with its options, or --config")
+	}
+	if _, err := io.WriteString(a.Stdout, strings.Join(roles, "---\n")); err != nil {
+		return fmt.Errorf("write the output: %w", err)
 	}
 	return nil
 }
