@@ -7,7 +7,8 @@
 %% works again. A failure is {Step, Reason}, where Step is address, epmd or port.
 %%
 %% Defines: Find, Reach
-%% Cost:    A call resolves a name. Each attempt queries epmd, or opens one TCP connection.
+%% Cost:    A call resolves a name. Each attempt queries epmd, or opens one TCP connection. If
+%%          epmd returns no port, two more connections to it find out why.
 
 Failure = fun(Step, Format, Arguments) ->
     {Step, unicode:characters_to_binary(io_lib:format(Format, Arguments))}
@@ -56,6 +57,30 @@ Resolve = fun(Node, Name, Host) ->
     end
 end,
 
+%% erl_epmd returns noport both for an unknown name and if it can't connect to epmd.
+%% Connecting alone proves nothing, because a proxy accepts connections even if the host is gone.
+WhyNoPort = fun(Name, Host, Address, Timeout) ->
+    Query = fun() ->
+        case erl_epmd:open(Address) of
+            {ok, Socket} ->
+                gen_tcp:close(Socket),
+                erl_epmd:names(Address);
+            Error ->
+                Error
+        end
+    end,
+    case Within(Timeout, Query) of
+        {ok, _} ->
+            Failure(epmd, "~ts isn't registered with epmd on ~ts", [Name, Host]);
+        {error, econnrefused} ->
+            Failure(epmd, "epmd isn't running on ~ts", [Host]);
+        {error, Reason} when Reason =:= ehostunreach; Reason =:= enetunreach; Reason =:= ehostdown ->
+            Failure(epmd, "the host ~ts can't be reached: ~ts", [Host, inet:format_error(Reason)]);
+        _ ->
+            Failure(epmd, "epmd on ~ts doesn't answer", [Host])
+    end
+end,
+
 %% Returns {ok, Port} or a failure.
 FindPort = fun(Name, Host, Address, Timeouts) ->
     Module = net_kernel:epmd_module(),
@@ -66,7 +91,7 @@ FindPort = fun(Name, Host, Address, Timeouts) ->
         timeout when Module =:= erl_epmd ->
             Failure(epmd, "epmd on ~ts doesn't answer", [Host]);
         _ when Module =:= erl_epmd ->
-            Failure(epmd, "~ts isn't registered with epmd on ~ts", [Name, Host]);
+            WhyNoPort(Name, Host, Address, lists:last(Timeouts));
         Other ->
             Failure(epmd, "~s:port_please/2 doesn't find ~ts: ~0tp", [Module, Name, Other])
     end

@@ -1,0 +1,52 @@
+package cluster
+
+import (
+	"context"
+	"encoding/base64"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gonode/etf"
+	"gonode/integration/beam"
+	"gonode/integration/harness"
+	"gonode/integration/needs"
+	"gonode/internal/otp/evaluate"
+)
+
+// Erlang's epmd client has one result for all of these cases. gonode explain and gonode doctor print the reason.
+func TestReasonTellsMissingHostFromMissingNode(t *testing.T) {
+	needs.Hosts(t)
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		h := newHosts(t, 2)
+		const deleted = "10.255.0.1"
+		h.ip("-n", h.name(1), "route", "add", "unreachable", deleted)
+		lab, err := beam.Open()
+		require.NoError(t, err)
+		epmd, err := lab.LaunchEPMDIn(t.Context(), c.Release, h.name(1), formEPMD)
+		t.Cleanup(epmd.Kill)
+		require.NoError(t, err)
+		a := beam.Start(t, beam.Options{
+			Release: c.Release, Name: "a@" + h.address(1), Cookie: harness.Cookie, EPMDPort: formEPMD, Namespace: h.name(1),
+		})
+		call := func(ctx context.Context, module, function string, result any, args ...any) error {
+			encoded, err := etf.Marshal(etf.List(args))
+			require.NoError(t, err)
+			const apply = `apply(%s, %s, binary_to_term(base64:decode("%s")))`
+			term, err := a.QueryTerm(ctx, fmt.Sprintf(apply, module, function, base64.StdEncoding.EncodeToString(encoded)))
+			require.NoError(t, err)
+			return etf.Unmarshal(term, result)
+		}
+		for host, want := range map[string]string{
+			h.address(1): "b isn't registered with epmd on " + h.address(1),
+			h.address(2): "epmd isn't running on " + h.address(2),
+			deleted:      "the host " + deleted + " can't be reached: host is unreachable",
+		} {
+			failure, err := evaluate.Reach(harness.Context(t), call, "b@"+host, time.Minute)
+			require.NoError(t, err)
+			require.Equal(t, evaluate.Failure{Step: evaluate.StepEPMD, Reason: want}, failure)
+		}
+	})
+}
