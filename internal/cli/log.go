@@ -99,7 +99,7 @@ type LogQueue struct {
 func (q *LogQueue) Write(p []byte) (int, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.dropped > 0 || len(q.waiting) > 0 && len(q.waiting)+len(p) > maxLogQueue {
+	if q.dropped > 0 || !q.hasRoom(len(p)) {
 		q.dropped++ // after one drop, keep dropping until the notice is queued, so that the notice marks the gap
 		return len(p), nil
 	}
@@ -112,6 +112,11 @@ func (q *LogQueue) Write(p []byte) (int, error) {
 		go q.drain() // exits when the queue is empty, unless To blocks forever
 	}
 	return len(p), nil
+}
+
+// hasRoom reports whether a line of the given size can be queued. An empty queue takes a line of any size.
+func (q *LogQueue) hasRoom(size int) bool {
+	return len(q.waiting) == 0 || len(q.waiting)+size <= maxLogQueue
 }
 
 // drain writes queued lines until there are none.
@@ -135,10 +140,12 @@ func (q *LogQueue) take() ([]byte, chan struct{}) {
 		log := slog.New(newLogHandler(lines, q.Format, slog.LevelInfo, false))
 		log.Warn("dropped log lines because standard error was blocked", "lines", q.dropped)
 	}
-	q.waiting, q.dropped = nil, 0
+	q.waiting = nil
+	q.dropped = 0
 	if lines.Len() == 0 {
 		close(q.idle)
-		q.idle, q.stalled = nil, false
+		q.idle = nil
+		q.stalled = false
 	}
 	return lines.Bytes(), q.written
 }
@@ -150,7 +157,8 @@ const stallTime = 500 * time.Millisecond
 // return immediately until the output has caught up.
 func (q *LogQueue) await() {
 	q.mu.Lock()
-	written, wait := q.written, q.idle != nil && !q.stalled
+	written := q.written
+	wait := q.idle != nil && !q.stalled
 	q.mu.Unlock()
 	if !wait {
 		return
