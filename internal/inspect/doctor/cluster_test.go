@@ -78,8 +78,9 @@ func TestPeerOfGoNodeThatCannotBeConnectedIsUnchecked(t *testing.T) {
 		require.NoError(t, seed.Connect(t.Context(), peer.Name()))
 		require.NoError(t, peer.Addr().(net.Listener).Close())
 		lines, found := examine(t, 20*time.Second, seed.Name())
-		require.Equal(t, []string{"note mesh peer@127.0.0.1 unchecked", "warn health peer@127.0.0.1 unchecked"}, lines[:2])
+		require.Equal(t, []string{"note mesh peer@127.0.0.1 unchecked", "warn health peer@127.0.0.1 unchecked", "note health seed@127.0.0.1 unchecked"}, lines)
 		require.Contains(t, found[1].Why, "can't connect to this node from here")
+		require.Contains(t, found[1].Fix, "on a host that can reach it")
 	})
 }
 

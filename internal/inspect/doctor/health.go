@@ -65,7 +65,9 @@ func healthFindings(c health.Cluster) []Finding {
 			Text: "not checked, because there was no response within the time limit",
 			Fix:  "run the command again with a longer --timeout"})
 	}
-	checked, notChecked := health.Checked(c)
+	queried := c // the other nodes have a finding above, whose reason would be repeated for each area
+	queried.Nodes = slices.DeleteFunc(slices.Clone(c.Nodes), func(n health.Node) bool { return hasFailed(&n) })
+	checked, notChecked := health.Checked(queried)
 	if len(found) == 0 {
 		found = append(found, summary(checked))
 	} else if foreign := nodesWhere(c, hasNoStatistics); foreign != "" { // the summary would have mentioned them
@@ -103,9 +105,12 @@ func isLate(n *health.Node) bool {
 	if _, responded := n.Latest(); responded || n.Foreign {
 		return false
 	}
-	isReported := n.IsSilent() || n.Missing != "" || n.Outcomes[health.QueryPulse].State == health.Failed
+	isReported := n.IsSilent() || n.Missing != "" || hasFailed(n)
 	return !isReported
 }
+
+// hasFailed reports whether a node couldn't be queried at all.
+func hasFailed(n *health.Node) bool { return n.Outcomes[health.QueryPulse].State == health.Failed }
 
 // hasNoStatistics reports whether a node provides none of the data that the health rules need.
 func hasNoStatistics(n *health.Node) bool { return n.Foreign && len(n.Pulses) == 0 }

@@ -20,6 +20,10 @@ func unchecked(v *view, n *Node) []Problem {
 		return nil
 	}
 	slices.Sort(reasons)
+	fix := "Problems in these areas go unnoticed. Check whether the node is overloaded, or its disk is unresponsive."
+	if _, hasResponded := n.Latest(); !hasResponded {
+		fix = "Problems on this node go unnoticed. Run gonode doctor with its name, on a host that can reach it."
+	}
 	return []Problem{{
 		Kind:  KindUnchecked,
 		Level: Warn,
@@ -27,6 +31,6 @@ func unchecked(v *view, n *Node) []Problem {
 		many:  "could not be checked completely",
 		Note:  "not checked",
 		Why:   strings.Join(slices.Compact(reasons), " "),
-		Fix:   "Problems in these areas go unnoticed. Check whether the node is overloaded, or its disk is unresponsive.",
+		Fix:   fix,
 	}}
 }
