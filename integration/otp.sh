@@ -31,6 +31,8 @@ unset CDPATH ${!ERL_*} # these would change the output of cd and erl
 PACKAGES="erlang-base erlang-crypto erlang-asn1 erlang-public-key erlang-ssl erlang-inets erlang-mnesia erlang-runtime-tools
   libc6 libgcc-s1 libstdc++6 libtinfo6 zlib1g libsystemd0"
 
+KEYS=/usr/share/keyrings/debian-archive-keyring.gpg
+
 # suite_of VERSION: sets SUITE to the Debian release that ships this version, and SUITE_PACKAGES to the additional C
 # libraries. check_libs fails if one is missing.
 suite_of() {
@@ -93,23 +95,37 @@ private_apt() {
 }
 
 # download DIR PACKAGE...: downloads packages from $SUITE to DIR/debs, with their dependencies if DEPENDENCIES is set.
-# It checks signatures, but accepts expired package lists, which old releases and slow mirrors have.
 download() {
-  local dir=$1 apt=$1/apt mirror key=/usr/share/keyrings/debian-archive-keyring.gpg; shift
-  if ! [ -e "$key" ]; then # on Ubuntu, get the keys from a package
+  local dir=$1 keys=$KEYS; shift
+  if ! [ -e "$keys" ]; then # on Ubuntu, get the keys from a package
     (mkdir -p "$dir/keys" && cd "$dir/keys" && apt-get -q download debian-archive-keyring && dpkg-deb -x ./*.deb .) > "$dir/log" 2>&1 ||
       die "missing Debian's keys; apt-get install debian-archive-keyring"
-    key=$dir/keys$key
+    keys=$dir/keys$KEYS
   fi
+  download_with "$keys" "$dir" "$@" && return
+  if grep -q NO_PUBKEY "$dir/log"; then
+    # Ubuntu 22.04 has only the keys up to Debian 11. They sign that release, whose current package has the newer keys.
+    SUITE=bullseye DEPENDENCIES= download_with "$keys" "$dir" debian-archive-keyring ||
+      die "Debian's keys on this system are too old; this needs Debian 11, Ubuntu 22.04 or later:"$'\n'"$(tail -n 5 "$dir/log")"
+    dpkg-deb -x "$dir"/debs/*.deb "$dir/newer-keys"
+    download_with "$dir/newer-keys$KEYS" "$dir" "$@" && return
+  fi
+  die "can't download packages of Debian $SUITE; try another OTP_MIRROR:"$'\n'"$(tail -n 5 "$dir/log")"
+}
+
+# download_with KEYS DIR PACKAGE...: tries each mirror. It checks signatures, but accepts expired package lists, which old
+# releases and slow mirrors have.
+download_with() {
+  local keys=$1 dir=$2 apt=$2/apt mirror; shift 2
   for mirror in $(mirrors); do
     rm -rf "$apt" "$dir/debs"
     mkdir -p "$apt/lists/partial" "$apt/cache/archives/partial" "$dir/debs"; : > "$apt/status"
-    echo "deb [arch=amd64 signed-by=$key check-valid-until=no] $mirror $SUITE main" > "$apt/sources.list"
+    echo "deb [arch=amd64 signed-by=$keys check-valid-until=no] $mirror $SUITE main" > "$apt/sources.list"
     if private_apt "$apt" update >> "$dir/log" 2>&1 &&
        fetch "$apt" "$dir/debs" "$@" >> "$dir/log" 2>&1
     then return; fi
   done
-  die "can't download packages of Debian $SUITE; try another OTP_MIRROR:"$'\n'"$(tail -n 5 "$dir/log")"
+  return 1
 }
 
 # fetch APT DIR PACKAGE...
