@@ -2,32 +2,57 @@
 package freeport
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"sync/atomic"
+	"sync"
 )
 
 // This range is below the ephemeral ports that outgoing connections use, so a port stays free until a server listens on it.
-const first, count = 10_000, 22_000
+const first, blocks, blockSize = 10_000, 110, 200
 
-var (
-	start = rand.Uint32N(count) // random, since other test programs may run at the same time
-	given atomic.Uint32
-)
+// A test may use a port long after it was found free, so programs that run at the same time must not find the same ports.
+// A program therefore reserves a block of ports by listening on its first one until it exits.
+var reserved struct {
+	sync.Mutex
+	listeners []net.Listener
+	unused    []int
+}
 
-// Get returns a free TCP port on the loopback interface. It never returns the same port twice, and panics if it finds none.
+// Get returns a free TCP port on the loopback interface. It never returns the same port twice, not even to another
+// program that runs at the same time. It panics if it finds none.
 func Get() int {
-	var errs []error
-	for range 100 {
-		port := first + int((start+given.Add(1))%count)
-		ln, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
-		if err == nil {
+	reserved.Lock()
+	defer reserved.Unlock()
+	for {
+		if len(reserved.unused) == 0 {
+			reserveBlock()
+		}
+		port := reserved.unused[0]
+		reserved.unused = reserved.unused[1:]
+		if ln, err := listen(port); err == nil {
 			ln.Close()
 			return port
 		}
-		errs = append(errs, err)
 	}
-	panic(errors.Join(errs...))
+}
+
+func reserveBlock() {
+	for _, block := range rand.Perm(blocks) {
+		start := first + block*blockSize
+		ln, err := listen(start)
+		if err != nil {
+			continue
+		}
+		reserved.listeners = append(reserved.listeners, ln)
+		for port := start + 1; port < start+blockSize; port++ {
+			reserved.unused = append(reserved.unused, port)
+		}
+		return
+	}
+	panic("freeport: no block of ports is free")
+}
+
+func listen(port int) (net.Listener, error) {
+	return net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
 }

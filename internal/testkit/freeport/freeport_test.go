@@ -12,3 +12,11 @@ func TestGetNeverRepeatsPort(t *testing.T) {
 		seen[port] = true
 	}
 }
+
+func TestOtherProgramsCannotReserveTheBlockOfAPort(t *testing.T) {
+	port := Get()
+	if ln, err := listen(port - (port-first)%blockSize); err == nil {
+		ln.Close()
+		t.Fatalf("the block of port %d isn't reserved", port)
+	}
+}
