@@ -191,6 +191,7 @@ func environment(home string, more ...string) []string {
 		"PATH=" + os.Getenv("PATH"),
 		"LANG=C.UTF-8",
 		"ERL_CRASH_DUMP_SECONDS=0", // no crash dump
+		ownedBy(os.Getpid()),
 	}
 	return append(env, more...)
 }

@@ -30,7 +30,8 @@ type hosts struct {
 func newHosts(t *testing.T, n int) *hosts {
 	t.Helper()
 	needs.Hosts(t)
-	h := &hosts{t: t, prefix: "gonode-" + strings.ToLower(rand.Text()[:6])}
+	removeLeftoverHosts()
+	h := &hosts{t: t, prefix: fmt.Sprintf("gonode-test-%d-%s", os.Getpid(), strings.ToLower(rand.Text()[:6]))}
 	h.add(h.prefix)
 	h.ip("-n", h.prefix, "link", "add", "bridge", "type", "bridge", "mcast_snooping", "0")
 	h.ip("-n", h.prefix, "link", "set", "bridge", "up")
@@ -46,6 +47,33 @@ func newHosts(t *testing.T, n int) *hosts {
 		h.ip("-n", name, "route", "add", "default", "dev", "eth0") // for multicast sockets that don't choose an interface
 	}
 	return h
+}
+
+// removeLeftoverHosts removes the namespaces of test programs that were interrupted.
+func removeLeftoverHosts() {
+	namespaces, _ := os.ReadDir("/var/run/netns") // the directory is created with the first namespace
+	for _, namespace := range namespaces {
+		var owner int
+		if _, err := fmt.Sscanf(namespace.Name(), "gonode-test-%d-", &owner); err != nil || beam.IsRunning(owner) {
+			continue
+		}
+		for _, pid := range processes(namespace.Name()) {
+			kill(pid)
+		}
+		_ = exec.Command("ip", "netns", "delete", namespace.Name()).Run() // another test may have been faster
+	}
+}
+
+func TestHostsOfInterruptedRunsAreRemoved(t *testing.T) {
+	h := newHosts(t, 1)
+	exited := exec.Command("true")
+	require.NoError(t, exited.Run())
+	leftover := fmt.Sprintf("gonode-test-%d-abcdef", exited.Process.Pid)
+	h.ip("netns", "add", leftover)
+
+	newHosts(t, 0)
+	require.NoFileExists(t, "/var/run/netns/"+leftover)
+	require.FileExists(t, "/var/run/netns/"+h.name(1))
 }
 
 // skipAddressDetection disables duplicate address detection, so that IPv6 addresses are usable immediately. If the

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"gonode/integration/beam"
 	"gonode/internal/testkit/testenv"
 )
 
@@ -27,8 +28,10 @@ func ReadFile(t *testing.T, path string) string {
 	return string(text)
 }
 
-// Main runs the tests of a package with [testenv.Main], removes [CommandDir], and exits.
+// Main runs the tests of a package with [testenv.Main], removes [CommandDir], and exits. It first kills the processes that
+// interrupted runs have left behind.
 func Main(m *testing.M) {
+	beam.RemoveLeftovers()
 	testenv.Main(m, goleak.Cleanup(func(code int) {
 		os.RemoveAll(CommandDir())
 		os.Exit(code)
