@@ -59,9 +59,9 @@ func testUnit(t *testing.T, name string) {
 
 	out, err := analyze(unit, "verify")
 	require.NoError(t, err, out)
-	require.Empty(t, out)
+	require.NotContains(t, out, strings.TrimSuffix(name, ".service"), "on a booted machine, it may only warn about other units")
 	out, _ = analyze(unit+"\n[Service]\nTpye=notify\n", "verify")
-	require.Contains(t, out, "Tpye", "a mistake would be found")
+	require.Regexp(t, strings.TrimSuffix(name, ".service")+".*Tpye", out, "a mistake would be found")
 
 	out, err = analyze(unit, "security", "--offline=true", "--threshold=20")
 	require.NoError(t, err, out)
