@@ -57,6 +57,6 @@ func TestEveryWorkloadRunsWithEveryPeer(t *testing.T) {
 		if strings.HasSuffix(way.peer, "also") {
 			continue
 		}
-		require.Regexp(t, `\| `+way.name+` \|( [\d.]+ k, [\d.]+ us \|){4}\n`, out.String())
+		require.Regexp(t, `\| `+way.name+` \|( [\d.]+ k \([\d.]+ to [\d.]+\), [\d.]+ us \|){4}\n`, out.String())
 	}
 }

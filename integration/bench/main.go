@@ -7,8 +7,8 @@
 // An Erlang node, the driver, runs each workload with each of these peers. The workloads are functions of
 // gonode_bench.erl. Only one peer works at a time. Every round starts new processes.
 //
-// It prints the tables from which docs/performance.md is made. The first column has the medians of all rounds. The other columns
-// have multiples of the first one, with the lowest and highest multiple of a single round.
+// It prints the tables from which docs/performance.md is made. Each figure is the median of all rounds, followed by the lowest and
+// highest result of a single round. Most tables are printed again with multiples of their first column.
 //
 // It needs Linux and an Erlang release that integration/otp.sh has set up. The peers c and java also need gcc, a JDK
 // and `integration/otp.sh foreign`.
@@ -135,6 +135,7 @@ func bench(ctx context.Context, o options, out, progress io.Writer) error {
 			t.printTargets(out)
 			continue
 		}
+		t.printRanges(out)
 		t.print(out)
 		t.cpu.print(out)
 		if len(t.wakeups.rows) > 0 {

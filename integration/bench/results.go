@@ -72,11 +72,13 @@ var ways = []struct{ peer, name string }{
 	{"service:go", "Go node, a service"},
 	{"service:goplain", "Go node, a service without `delay_send`"},
 	{"inline:go", "Go node, a service with `Inline`"},
+	{"service:gotls", "Go node, a service with TLS"},
 	{"go", "Go node, an exported function"},
 	{"service:also", "other version, a service"},
 	{"also", "other version, an exported function"},
 	{"service:beam", "Erlang node"},
 	{"service:beamdelay", "Erlang node with `delay_send`"},
+	{"service:beamtls", "Erlang node with TLS"},
 	{"service:c", "C node"},
 	{"service:cdelay", "C node with `delay_send`"},
 	{"service:java", "Jinterface"},
@@ -156,7 +158,7 @@ func newTables(o options) []*table {
 		calls.byPeer = true
 		for _, way := range ways {
 			node := implementation(strings.TrimPrefix(way.peer, "service:"))
-			available := !slices.Contains([]string{"c", "java", "also"}, node) || o.compares(node)
+			available := !slices.Contains([]string{"c", "java", "also", "gotls", "beamtls"}, node) || o.compares(node)
 			if available && (o.ways == nil || o.ways.MatchString(way.name)) {
 				calls.peers = append(calls.peers, way.peer)
 			}
@@ -222,6 +224,27 @@ func ratio(own, base []float64) string {
 	return fmt.Sprintf("%.2f (%.2f to %.2f)", median(own)/median(base), slices.Min(rounds), slices.Max(rounds))
 }
 
+// withRange formats the median of a series, followed by its lowest and highest value.
+func withRange(values []float64, unit string) string {
+	return fmt.Sprintf("%s %s (%s to %s)", format(median(values)), unit, format(slices.Min(values)), format(slices.Max(values)))
+}
+
+// printRanges writes the table as Markdown, with each peer's own figures.
+func (t *table) printRanges(out io.Writer) {
+	printHead(out, t.title, t.peers)
+	for _, row := range t.rows {
+		fmt.Fprintf(out, "| %s |", row.name)
+		for _, peer := range t.peers {
+			if own := t.all[cell{row.name, peer}]; own != nil {
+				fmt.Fprint(out, " ", withRange(own, row.unit))
+			}
+			fmt.Fprint(out, " |")
+		}
+		fmt.Fprintln(out)
+	}
+	fmt.Fprintln(out)
+}
+
 // printMedians writes the table as Markdown, without comparing the peers.
 func (t *table) printMedians(out io.Writer) {
 	printHead(out, t.title, t.peers)
@@ -242,7 +265,7 @@ func printHead(out io.Writer, title string, columns []string) {
 	fmt.Fprintf(out, "| %s | %s |\n|%s\n", title, strings.Join(columns, " | "), strings.Repeat(" --- |", len(columns)+1))
 }
 
-// printByPeer writes a Markdown table with the median throughput and CPU time of each transport.
+// printByPeer writes a Markdown table with the throughput and the median CPU time of each transport.
 func (t *table) printByPeer(out io.Writer) {
 	var columns []string
 	for _, row := range t.rows {
@@ -256,7 +279,7 @@ func (t *table) printByPeer(out io.Writer) {
 		fmt.Fprintf(out, "| %s |", way.name)
 		for _, row := range t.rows {
 			c := cell{row.name, way.peer}
-			fmt.Fprintf(out, " %s k, %s us |", format(median(t.all[c])), format(median(t.cpu.all[c])))
+			fmt.Fprintf(out, " %s, %s us |", withRange(t.all[c], "k"), format(median(t.cpu.all[c])))
 		}
 		fmt.Fprintln(out)
 	}
