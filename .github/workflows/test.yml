@@ -6,7 +6,7 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: "17 3 * * *"
+    - cron: "17 3 * * 1" # weekly, because daily runs would use nearly all free minutes of a private repository
   workflow_dispatch:
 
 permissions:
@@ -19,7 +19,7 @@ jobs:
   test:
     if: github.event_name != 'schedule'
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 90 # the first run has no cache, which is saved only after a success
     env:
       GONODE_TEST_SEED: 1
     steps:
