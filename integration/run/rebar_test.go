@@ -97,7 +97,8 @@ func copyRebarExample(t *testing.T, otp string) *mixProject {
 	p.write("native/stock/traps.go", harness.ReadFile(t, "integration/run/testdata/rebar3/traps.go"))
 	p.edit("native/stock/main.go", `Start: +start,`, "Start: startWithTraps,")
 	p.write("src/customer.erl", harness.ReadFile(t, "integration/run/testdata/rebar3/customer.erl"))
-	p.edit("src/shop_sup.erl", `stock\)\]`, "stock), #{id => customer, start => {customer, start_link, []}}]")
+	p.edit("src/shop_sup.erl", `stock\)\]`, `stock, #{args => ["--drain-time", "60s"], env => [{"GREETING", "hello"}]}),
+		#{id => customer, start => {customer, start_link, []}}]`)
 	p.edit("rebar.config", `sasl\]`, "sasl, ssl]")
 	return p
 }
@@ -205,6 +206,7 @@ func testRebarCrashes(t *testing.T, c *harness.Cluster, script string) {
 
 func testRebarLog(t *testing.T, c *harness.Cluster, script string) {
 	r := startRebarRelease(c, script)
+	r.Prints(`stock: starting .* args="\[--drain-time 60s\]" greeting=hello`)
 	r.awaitFirstCall()
 	r.eval(`logger:update_handler_config(default, formatter, {logger_formatter, #{template => [level, " ", program, " ", msg, "\n"]}})`)
 	r.eval(`{ok, 0} = shop:take("milk", 1)`)

@@ -13,7 +13,7 @@ import (
 
 // startWithTraps is slow while the file $HOLD exists, and fails if $FAIL is set. It adds a service that misbehaves.
 func startWithTraps(ctx context.Context, n *node.Node) error {
-	slog.Info("starting", "pid", os.Getpid())
+	slog.Info("starting", "pid", os.Getpid(), "args", os.Args[1:], "greeting", os.Getenv("GREETING"))
 	for exists(os.Getenv("HOLD")) && ctx.Err() == nil {
 		time.Sleep(10 * time.Millisecond)
 	}
