@@ -114,7 +114,7 @@ func (j *Job) Attach(c *peers.Conn, sig *dist.Signal, link, monitor bool) bool {
 		}
 	}
 	if monitor {
-		mon := &inboundMonitor{owner: &t.Relations, conn: c, ref: sig.Ref, target: j.PID, from: sig.From}
+		mon := &inboundMonitor{owner: &t.Relations, conn: c, ref: sig.Ref, target: j.PID, from: sig.From, fromSpawn: true}
 		if err := c.Theirs.Add(mon.ref, mon); err != nil {
 			return false
 		}

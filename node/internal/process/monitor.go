@@ -93,6 +93,7 @@ type inboundMonitor struct {
 	called  atomic.Bool             // the call has reached the process, so it may have had an effect
 	awaited atomic.Bool             // Drain waits for the call; see Drainer.Unfinished
 
+	fromSpawn   bool                   // the spawn request for the process has asked for this monitor
 	onLateReply atomic.Pointer[func()] // see Inbound.OnLateReply; may be nil
 }
 
@@ -162,13 +163,24 @@ func (rs *Relations) removeInbound(mon *inboundMonitor) {
 	}
 }
 
-func (mon *inboundMonitor) Lost(error) { mon.owner.removeInbound(mon) }
+// Lost implements peers.Dependent. A gen_server call needs no help here, because its Inbound is a dependent too.
+func (mon *inboundMonitor) Lost(error) {
+	mon.owner.removeInbound(mon)
+	if mon.fromSpawn {
+		mon.cancelRPC()
+	}
+}
+
+// cancelRPC ends the monitored process if it runs an RPC, because nobody is waiting for the result anymore.
+func (mon *inboundMonitor) cancelRPC() {
+	if j := mon.owner.table.job(mon.target); j != nil && j.isRPC {
+		j.End(gen.TerminateReasonKill)
+	}
+}
 
 // cancelCall cancels the call, if any, that used this monitor.
 func (mon *inboundMonitor) cancelCall() {
-	if j := mon.owner.table.job(mon.target); j != nil && j.isRPC { // nobody is waiting for the RPC's result anymore
-		j.End(gen.TerminateReasonKill)
-	}
+	mon.cancelRPC()
 	if in := mon.call.Load(); in != nil {
 		in.Lost(nil)
 	}
