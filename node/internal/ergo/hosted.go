@@ -97,17 +97,10 @@ func (h *hosted) ProcessInit(p gen.Process, _ ...any) error {
 func (h *hosted) ProcessRun() error {
 	mailbox := h.Mailbox()
 	for h.State() == gen.ProcessStateRunning {
-		var item any
-		ok := false
-		for _, queue := range []interface{ Pop() (any, bool) }{mailbox.Urgent, mailbox.System, mailbox.Main} {
-			if item, ok = queue.Pop(); ok {
-				break
-			}
-		}
-		if !ok {
+		m := nextMessage(mailbox)
+		if m == nil {
 			return nil
 		}
-		m := item.(*gen.MailboxMessage)
 		err := h.handle(m)
 		gen.ReleaseMailboxMessage(m)
 		if err != nil {
@@ -115,6 +108,16 @@ func (h *hosted) ProcessRun() error {
 		}
 	}
 	return gen.TerminateReasonKill
+}
+
+// nextMessage removes and returns the most urgent message, or returns nil if the mailbox is empty.
+func nextMessage(mailbox gen.ProcessMailbox) *gen.MailboxMessage {
+	for _, queue := range []interface{ Pop() (any, bool) }{mailbox.Urgent, mailbox.System, mailbox.Main} {
+		if item, ok := queue.Pop(); ok {
+			return item.(*gen.MailboxMessage)
+		}
+	}
+	return nil
 }
 
 // handle passes one message to the Target. An error terminates the process.
@@ -134,7 +137,9 @@ func (h *hosted) handle(m *gen.MailboxMessage) error {
 		}
 		return h.target.Exit(process.Exit{From: exit.PID, To: h.PID(), Reason: exit.Reason})
 	case gen.MailboxMessageTypeRegular:
-		h.runtime.table.CountDropped(h.target.Deliver(process.Message{From: m.From, To: h.PID(), Body: h.runtime.convert(h.PID(), m.Message)}))
+		body := h.runtime.convert(h.PID(), m.Message)
+		err := h.target.Deliver(process.Message{From: m.From, To: h.PID(), Body: body})
+		h.runtime.table.CountDropped(err)
 	}
 	return nil
 }

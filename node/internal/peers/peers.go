@@ -191,33 +191,42 @@ func (ps *Peers) Disconnect(name gen.Atom) bool {
 func (ps *Peers) Add(nc net.Conn, r dist.Result, inbound bool) error {
 	wire := dist.NewConn(nc, r, ps.cfg.Conn)
 	for {
-		var stopping bool
-		var old *Conn
-		ps.update(r.Peer.Name, func(p *Peer) {
-			stopping, old = ps.stopping, p.conn
-			if !stopping && p.replace() {
-				ps.lastID++
-				claimed := !inbound && p.dial != nil && p.dial.claimed
-				c := p.begin(wire, ps.lastID, inbound, claimed)
-				_, c.TLS = nc.(*tls.Conn)
-				if address, ok := nc.RemoteAddr().(*net.TCPAddr); ok {
-					p.lastIP = address.IP.String()
-				}
-				c.socket = nc
-				ps.tasks.Go(func() { ps.run(c, wire) }) // exits when the connection ends; see Close
-			}
-		})
-		switch {
-		case stopping:
-			wire.Abort(ErrStopping)
-			return ErrStopping
-		case old == nil:
+		old, err := ps.tryAdd(nc, wire, inbound)
+		if err != nil {
+			wire.Abort(err)
+			return err
+		}
+		if old == nil {
 			return nil
 		}
 		// Report the old connection as closed by the peer.
 		old.Abort(&dist.ConnError{Peer: old.Name, Reason: dist.ReasonConnectionClosed, Err: errReplaced})
 		<-old.gone
 	}
+}
+
+// tryAdd implements Add. If the peer still has another connection, tryAdd returns that one instead of adding wire.
+func (ps *Peers) tryAdd(nc net.Conn, wire *dist.Conn, inbound bool) (old *Conn, err error) {
+	ps.update(wire.Peer().Name, func(p *Peer) {
+		if ps.stopping {
+			err = ErrStopping
+			return
+		}
+		if replaced := p.replace(); !replaced {
+			old = p.conn
+			return
+		}
+		ps.lastID++
+		claimed := !inbound && p.dial != nil && p.dial.claimed
+		c := p.begin(wire, ps.lastID, inbound, claimed)
+		_, c.TLS = nc.(*tls.Conn)
+		if address, ok := nc.RemoteAddr().(*net.TCPAddr); ok {
+			p.lastIP = address.IP.String()
+		}
+		c.socket = nc
+		ps.tasks.Go(func() { ps.run(c, wire) }) // exits when the connection ends; see Close
+	})
+	return old, err
 }
 
 // run serves a connection until it ends.
