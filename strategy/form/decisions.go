@@ -25,11 +25,12 @@ const (
 // reportJoined reports the result of a Connect request.
 func (r *Rules) reportJoined(q Request, a Answer, err error, now time.Time) {
 	if len(a.Reached) == 0 && err == nil {
-		return // Rules.report will report the failed pairs
+		return // reportFailedPairs will report the failed pairs
 	}
 	d := events.Decision{Time: now, Kind: KindJoined, Node: q.From, Source: r.nodes[q.From].Topology}
 	if err != nil {
-		d.Kind, d.Reason = KindApart, fmt.Sprintf("asked to connect to %s: %v", list(q.To), err)
+		d.Kind = KindApart
+		d.Reason = fmt.Sprintf("asked to connect to %s: %v", list(q.To), err)
 	} else {
 		r.joins[d.Source]++
 		d.Reason = "asked to connect to " + list(a.Reached)
@@ -52,18 +53,18 @@ func list(names []string) string {
 // forgetConnected forgets a failed pair if its nodes have connected after all, or if neither of them can run requests.
 func (r *Rules) forgetConnected() {
 	for _, f := range r.failed {
-		if f.a.sees.Has(f.b.id) || f.b.sees.Has(f.a.id) || !f.a.mayAsk() && !f.b.mayAsk() {
+		isConnected := f.a.sees.Has(f.b.id) || f.b.sees.Has(f.a.id)
+		mayRetry := f.a.mayAsk() || f.b.mayAsk()
+		if isConnected || !mayRetry {
 			r.forgetFailure(f.a, f.b)
 		}
 	}
 }
 
-// report records decisions for partitions and for pairs that can't connect. It holds back a failed pair while probes in
-// progress may still show that the pair is part of a partition.
-func (r *Rules) report(groups []*group, now time.Time) {
-	r.reportDroppedLinks(now)
+// reportPartitions records a decision for each new partition.
+func (r *Rules) reportPartitions(groups []*group, now time.Time) {
 	for _, x := range r.groupPairs {
-		if x.state != pairSplit || x.reported || x.failures < partitionAttempts || x.tried.Node == "" {
+		if x.reported || !x.isPartition() {
 			continue
 		}
 		x.reported = true
@@ -78,6 +79,11 @@ func (r *Rules) report(groups []*group, now time.Time) {
 			Reason: x.tried.Reason + "; these parts of the cluster can't reach each other: " + text,
 		})
 	}
+}
+
+// reportFailedPairs records a decision for each new pair that can't connect. It holds back a pair while probes in progress
+// may still show that the pair is part of a partition.
+func (r *Rules) reportFailedPairs(groups []*group, now time.Time) {
 	for _, f := range r.failed {
 		a, b := f.byName()
 		if f.reason == "" || f.reported || r.isUndecided(a, b, groups) {
@@ -96,16 +102,22 @@ func (r *Rules) report(groups []*group, now time.Time) {
 
 // isUndecided reports whether a and b are in different groups that are still being probed, with no success so far.
 func (r *Rules) isUndecided(a, b *node, groups []*group) bool {
-	var g, h *group
-	for _, one := range groups {
-		if one.members.Has(a.id) {
-			g = one
-		}
-		if one.members.Has(b.id) {
-			h = one
+	g := groupWith(a, groups)
+	h := groupWith(b, groups)
+	if g == nil || h == nil || g == h {
+		return false
+	}
+	return r.anyBusy(g, h) && !r.anyConnectable(g, h)
+}
+
+// groupWith returns the group of which n is a member, or nil.
+func groupWith(n *node, groups []*group) *group {
+	for _, g := range groups {
+		if g.members.Has(n.id) {
+			return g
 		}
 	}
-	return g != nil && h != nil && g != h && !r.anyConnectable(g, h) && r.anyBusy(g, h)
+	return nil
 }
 
 func failureReason(a, b *node, reason string) string {
@@ -132,7 +144,12 @@ const (
 // Incompatible returns the reason why nodes running OTP releases a and b cannot connect, or "" if there is no
 // known incompatibility.
 func Incompatible(a, b int) string {
-	if older, newer := min(a, b), max(a, b); older != 0 && older < 24 && newer >= 26 {
+	older := min(a, b)
+	newer := max(a, b)
+	if older == 0 { // the release is unknown
+		return ""
+	}
+	if older < 24 && newer >= 26 {
 		return fmt.Sprintf("OTP %d requires features that OTP %d lacks", newer, older)
 	}
 	return ""

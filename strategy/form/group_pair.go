@@ -54,6 +54,21 @@ func (x *groupPair) nextJoin() time.Time {
 	return x.joined.Add(min(firstWait<<min(x.joins, 10), maxWait))
 }
 
+// recordJoin counts a join of the groups, and discards what kept them apart.
+func (x *groupPair) recordJoin(now time.Time) {
+	x.joins++
+	x.joined = now
+	x.state = pairUnknown
+	x.retry = retry{}
+	x.same = nil
+	x.disturbed = ""
+}
+
+// isPartition reports whether enough attempts have failed to report the groups as a partition.
+func (x *groupPair) isPartition() bool {
+	return x.state == pairSplit && x.failures >= partitionAttempts && x.tried.Node != ""
+}
+
 // groupPairOf returns the groupPair for g and h, creating it if necessary. h must be at least as large as g.
 func (r *Rules) groupPairOf(g, h *group, now time.Time) *groupPair {
 	key := keyOf(g, h)
@@ -93,12 +108,14 @@ func (r *Rules) split(x *groupPair, g, h *group, now time.Time) {
 	if x.retry.since.IsZero() {
 		x.retry.since = now
 	}
-	x.state, x.retry.met = pairSplit, r.haveMet(g, h)
+	x.state = pairSplit
+	x.retry.met = r.haveMet(g, h)
 	x.retry.next = now
 	if x.retry.refused {
 		x.retry.next = now.Add(r.wait(x.retry, now))
 	}
-	x.failures, x.reported = 0, false
+	x.reported = false
+	x.failures = 0
 	if r.allFail(g, h) {
 		x.failures = partitionAttempts
 	}
@@ -114,7 +131,8 @@ func (r *Rules) split(x *groupPair, g, h *group, now time.Time) {
 func (r *Rules) tryOnePair(x *groupPair, g, h *group, o *Orders) verdict {
 	if sizes := [2]int{g.size, h.size}; sizes != x.sizes { // a group has changed, so an attempt may succeed now
 		if x.sizes != [2]int{} && !x.retry.refused {
-			x.failures, x.retry.next = 0, o.now
+			x.failures = 0
+			x.retry.next = o.now
 		}
 		x.sizes = sizes
 	}
@@ -151,21 +169,23 @@ func (r *Rules) pick(s bitset.Set) *node {
 
 // triedOnePair handles the result of an attempt to reach one node of another group.
 func (r *Rules) triedOnePair(q Request, to *node, a Answer, now time.Time) {
-	from, x := r.nodes[q.From], q.groups
-	switch {
-	case x.state != pairSplit:
-	case slices.Contains(a.Reached, to.Name):
-		if q.Kind == Probe {
-			r.recordConnectable(from, to, now)
-		}
-		x.state = pairReached
-		for _, other := range r.groupPairs { // the network may have recovered, so retry other split groups now
-			if other.state == pairSplit && !other.retry.refused {
-				other.retry.next = now
-			}
-		}
-	default:
+	x := q.groups
+	if x.state != pairSplit {
+		return
+	}
+	from := r.nodes[q.From]
+	if !slices.Contains(a.Reached, to.Name) {
 		x.tried = Pair{from.Name, to.Name, failureReason(from, to, a.Reason)}
 		x.failures++
+		return
+	}
+	if q.Kind == Probe {
+		r.recordConnectable(from, to, now)
+	}
+	x.state = pairReached
+	for _, other := range r.groupPairs { // the network may have recovered, so retry other split groups now
+		if other.state == pairSplit && !other.retry.refused {
+			other.retry.next = now
+		}
 	}
 }

@@ -68,7 +68,8 @@ func (r *Rules) groupOf(id int, members bitset.Set) *group {
 	for len(next) > 0 {
 		n := r.ids[next[0]]
 		next = next[1:]
-		for id := range n.sees.And(n.seenBy).Or(n.joining).And(members).Without(g.members).All() {
+		linked := n.sees.And(n.seenBy).Or(n.joining)
+		for id := range linked.And(members).Without(g.members).All() {
 			g.members.Add(id)
 			next = append(next, id)
 		}
@@ -121,6 +122,9 @@ func (r *Rules) first(s bitset.Set) *node {
 	return nil
 }
 
+// outsiders returns the nodes that are connected to members of g, but aren't members themselves.
+func (g *group) outsiders() bitset.Set { return g.all.Without(g.members) }
+
 // mayBeSplitting reports whether g is strict and not fully connected. It may then be in the middle of splitting, and a join
 // would make Erlang's global module disconnect more nodes.
 func (g *group) mayBeSplitting() bool { return g.strict && g.missingPair != nil }
@@ -140,41 +144,45 @@ func (r *Rules) connectMissingPairs(g *group, o *Orders) {
 		return
 	}
 	result := ready
-	ask := make(map[*node][]*node)
+	plan := r.newPlan()
 	for id := range g.members.All() {
-		n := r.ids[id]
-		var unknown []*node
-		for other := range r.missing(g, n).All() {
-			m := r.ids[other]
-			f := r.failed[pairOf(n, m)]
-			switch {
-			case other < id && g.members.Has(other): // each pair of members is handled once
-			case !o.due(latest(n.changedAt, m.changedAt).Add(reconnectAfter)), n.busy.Has(other):
-				result = max(result, pending)
-			case n.reaches.Has(other):
-				ask[n] = append(ask[n], m)
-			case n.connectable.Has(other):
-				ask[m] = append(ask[m], n)
-			case f != nil:
-				result = blocked
-				r.retry(f, o)
-			default:
-				unknown = append(unknown, m)
-			}
+		result = max(result, r.planMissingPairs(g, r.ids[id], plan, o))
+	}
+	if result == ready || !g.strict {
+		r.carryOut(plan, o)
+	}
+}
+
+// planMissingPairs adds the missing pairs of n that can connect to the plan, and probes or retries the others.
+func (r *Rules) planMissingPairs(g *group, n *node, plan plan, o *Orders) verdict {
+	result := ready
+	var unknown []*node
+	for id := range r.missing(g, n).All() {
+		if id < n.id && g.members.Has(id) { // each pair of members is handled once
+			continue
 		}
-		if len(unknown) > 0 {
+		m := r.ids[id]
+		globalIsDone := o.due(latest(n.changedAt, m.changedAt).Add(reconnectAfter))
+		f := r.failed[pairOf(n, m)]
+		switch {
+		case !globalIsDone, n.busy.Has(id):
 			result = max(result, pending)
-			r.ask(o, Request{Kind: Probe}, n, unknown...)
+		case n.reaches.Has(id):
+			plan.add(n, m)
+		case n.connectable.Has(id):
+			plan.add(m, n)
+		case f != nil:
+			result = blocked
+			r.retry(f, o)
+		default:
+			unknown = append(unknown, m)
 		}
 	}
-	if result != ready && g.strict {
-		return
+	if len(unknown) > 0 {
+		result = max(result, pending)
+		r.ask(o, Request{Kind: Probe}, n, unknown...)
 	}
-	for id := range g.members.All() {
-		if n := r.ids[id]; len(ask[n]) > 0 {
-			r.connect(o, n, ask[n])
-		}
-	}
+	return result
 }
 
 func latest(a, b time.Time) time.Time {

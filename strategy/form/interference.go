@@ -2,6 +2,7 @@ package form
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"gonode/events"
@@ -42,7 +43,8 @@ func (r *Rules) noticeLinks(n *node, gained bitset.Set, now time.Time) {
 	}
 	for id := range u.peers.Without(n.sees).All() {
 		u.peers.Remove(id)
-		u.dropped, u.peer = now, r.ids[id].Name
+		u.dropped = now
+		u.peer = r.ids[id].Name
 	}
 }
 
@@ -52,11 +54,9 @@ func (r *Rules) reportBridge(n, m *node, now time.Time) {
 	if !n.view.Strict && !m.view.Strict {
 		return
 	}
-	for _, ends := range [][2]*node{{n, m}, {m, n}} {
-		for id := range ends[0].failed.And(ends[1].sees).All() {
-			if f := r.failed[pairOf(ends[0], r.ids[id])]; f.reason != "" && f.disturbed == "" {
-				f.disturbed = r.reportInterference(n, m.Name, f.a, f.b, now)
-			}
+	for _, f := range slices.Concat(r.failedWith(n, m.sees), r.failedWith(m, n.sees)) {
+		if f.reason != "" && f.disturbed == "" {
+			f.disturbed = r.reportInterference(n, m.Name, f.a, f.b, now)
 		}
 	}
 }
@@ -64,22 +64,29 @@ func (r *Rules) reportBridge(n, m *node, now time.Time) {
 // reportDroppedLinks reports interference for each failed pair whose nodes have both recently lost an unrequested
 // connection. It also checks split groups: once global has isolated the nodes of a failed pair, they look like a partition.
 func (r *Rules) reportDroppedLinks(now time.Time) {
-	hasDropped := func(n *node) bool { return n != nil && now.Sub(n.unrequested.dropped) < dropsFor }
-	check := func(a, b *node, disturbed *string) {
-		if *disturbed == "" && hasDropped(a) && hasDropped(b) && (a.view.Strict || b.view.Strict) {
-			*disturbed = r.reportInterference(a, a.unrequested.peer, a, b, now)
-		}
-	}
 	for _, f := range r.failed {
-		if f.reason != "" {
-			check(f.a, f.b, &f.disturbed)
+		if f.reason != "" && f.disturbed == "" {
+			f.disturbed = r.reportIfBothDropped(f.a, f.b, now)
 		}
 	}
 	for _, x := range r.groupPairs {
-		if x.state == pairSplit && x.failures >= partitionAttempts {
-			check(r.nodes[x.tried.Node], r.nodes[x.tried.Peer], &x.disturbed)
+		if x.isPartition() && x.disturbed == "" {
+			x.disturbed = r.reportIfBothDropped(r.nodes[x.tried.Node], r.nodes[x.tried.Peer], now)
 		}
 	}
+}
+
+// reportIfBothDropped reports interference if a and b, which may be nil, have both recently lost an unrequested connection.
+// It returns the message, or "".
+func (r *Rules) reportIfBothDropped(a, b *node, now time.Time) string {
+	hasDropped := func(n *node) bool { return n != nil && now.Sub(n.unrequested.dropped) < dropsFor }
+	if !hasDropped(a) || !hasDropped(b) {
+		return ""
+	}
+	if !a.view.Strict && !b.view.Strict {
+		return ""
+	}
+	return r.reportInterference(a, a.unrequested.peer, a, b, now)
 }
 
 // reportInterference reports that n was connected to peer although a and b can't connect. It returns the message.

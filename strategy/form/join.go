@@ -20,49 +20,58 @@ const (
 	blocked                // a pair can't connect, or something else prevents the join
 )
 
-// joinAll connects groups of the same topology to each other. Starting with the largest group, it adds each group that can
-// connect to all the nodes chosen so far. It then repeats this with the groups that are left over.
+// joinAll connects groups of the same topology to each other. It starts with the largest group, and then continues with the
+// groups that are left over.
 func (r *Rules) joinAll(groups []*group, o *Orders) {
 	r.compareNames(groups, o)
 	for i, largest := range groups {
-		if largest.taken || !r.joinable(largest, o) {
+		if !largest.taken && r.joinable(largest, o) {
+			r.joinGroups(r.choose(largest, groups[i+1:], o), o)
+		}
+	}
+}
+
+// choose returns the groups to join now: largest, and each candidate that can connect to all the nodes chosen before it.
+func (r *Rules) choose(largest *group, candidates []*group, o *Orders) []*group {
+	chosen := []*group{largest}
+	widest := largest // the chosen group that is connected to the topologies of all the others
+	var waiting []*group
+	for _, g := range candidates {
+		if len(waiting) == maxWaiting {
+			g.taken = true
 			continue
 		}
-		chosen, waiting := []*group{largest}, []*group{}
-		widest := largest // the chosen group that is connected to the topologies of all the others
-		for _, g := range groups[i+1:] {
-			if len(waiting) == maxWaiting {
-				g.taken = true
-				continue
-			}
-			if g.taken || sharedTopology(g, largest) == "" {
-				continue
-			}
-			if mergesTopologies(g, widest) || !r.joinable(g, o) {
-				continue
-			}
-			result := ready
-			for _, h := range chosen {
-				result = max(result, r.compare(g, h, o))
-			}
-			if result == blocked {
-				continue
-			}
-			for _, h := range waiting { // start these probes early; the verdict isn't needed yet
-				r.compare(g, h, o)
-			}
-			g.taken = true
-			if result == ready {
-				chosen = append(chosen, g)
-				if g.newTo(widest) != nil {
-					widest = g
-				}
-			} else {
-				waiting = append(waiting, g)
-			}
+		if g.taken || sharedTopology(g, largest) == "" {
+			continue
 		}
-		r.joinGroups(chosen, o)
+		if mergesTopologies(g, widest) || !r.joinable(g, o) {
+			continue
+		}
+		result := r.compareAll(g, chosen, o)
+		if result == blocked {
+			continue
+		}
+		r.compareAll(g, waiting, o) // start these probes early; the verdict isn't needed yet
+		g.taken = true
+		if result == pending {
+			waiting = append(waiting, g)
+			continue
+		}
+		chosen = append(chosen, g)
+		if g.newTo(widest) != nil {
+			widest = g
+		}
 	}
+	return chosen
+}
+
+// compareAll compares g with each of the others, and returns the worst verdict.
+func (r *Rules) compareAll(g *group, others []*group, o *Orders) verdict {
+	result := ready
+	for _, h := range others {
+		result = max(result, r.compare(g, h, o))
+	}
+	return result
 }
 
 // joinable reports whether g may be joined with other groups now.
@@ -85,13 +94,11 @@ func (r *Rules) compare(g, h *group, o *Orders) verdict {
 	}
 	g, h = g.without(x.harmless), h.without(x.harmless)
 	result := r.retryAll(g, h, o)
-	noneLeft := result == blocked && !r.anyBusy(g, h)
-	switch {
-	case r.anyConnectable(g, h):
-		if result != ready {
+	if r.anyConnectable(g, h) {
+		if result == blocked {
 			x.state = pairPartial
 		}
-	case x.state == pairUnknown && r.haveMet(g, h), noneLeft && (x.state != pairPartial || r.allFail(g, h)):
+	} else if r.seemSplit(x, g, h, result) {
 		r.split(x, g, h, o.now)
 	}
 	if x.state == pairSplit {
@@ -104,6 +111,18 @@ func (r *Rules) compare(g, h *group, o *Orders) verdict {
 		result = r.compareOutsiders(x, g, h, o)
 	}
 	return result
+}
+
+// seemSplit reports whether a network partition seems to separate two groups that have no successful probe. retried is the
+// verdict of retryAll.
+func (r *Rules) seemSplit(x *groupPair, g, h *group, retried verdict) bool {
+	if x.state == pairUnknown && r.haveMet(g, h) {
+		return true
+	}
+	if retried != blocked || r.anyBusy(g, h) { // a probe may still succeed
+		return false
+	}
+	return x.state != pairPartial || r.allFail(g, h)
 }
 
 // without returns g with the given nodes removed from g.all. It doesn't modify g.
@@ -120,13 +139,19 @@ func (g *group) without(harmless bitset.Set) *group {
 func (r *Rules) failedBetween(g, h *group) []*failedPair {
 	var all []*failedPair
 	for id := range g.all.All() {
-		n := r.ids[id]
-		if !n.failed.Overlaps(h.all) {
-			continue
-		}
-		for other := range n.failed.And(h.all).All() {
-			all = append(all, r.failed[pairOf(n, r.ids[other])])
-		}
+		all = append(all, r.failedWith(r.ids[id], h.all)...)
+	}
+	return all
+}
+
+// failedWith returns the failed pairs between n and the given nodes, in a fixed order.
+func (r *Rules) failedWith(n *node, others bitset.Set) []*failedPair {
+	if !n.failed.Overlaps(others) { // the usual case, which needs no allocation
+		return nil
+	}
+	var all []*failedPair
+	for id := range n.failed.And(others).All() {
+		all = append(all, r.failed[pairOf(n, r.ids[id])])
 	}
 	return all
 }
@@ -138,7 +163,10 @@ func (r *Rules) retryAll(g, h *group, o *Orders) verdict {
 	for _, f := range failed {
 		r.retry(f, o)
 	}
-	if len(failed) > 0 && (g.strict || h.strict) {
+	if len(failed) == 0 {
+		return ready
+	}
+	if g.strict || h.strict {
 		return blocked
 	}
 	return ready
@@ -147,7 +175,7 @@ func (r *Rules) retryAll(g, h *group, o *Orders) verdict {
 // allFail reports whether every pair of nodes between g and h has failed to connect. A pair without a member doesn't
 // count, because it can't be probed.
 func (r *Rules) allFail(g, h *group) bool {
-	outsiders := g.all.Without(g.members).Len()
+	outsiders := g.outsiders().Len()
 	return len(r.failedBetween(g, h)) >= g.size*h.all.Len()+outsiders*h.size
 }
 
@@ -176,33 +204,32 @@ func (r *Rules) any(g *group, f func(*node) bool) bool {
 // of h probes the peers of g that aren't members of g.
 func (r *Rules) probeAll(g, h *group, o *Orders) verdict {
 	result := ready
-	probe := func(n *node, to bitset.Set) {
-		to = to.Without(n.connectable)
-		if to.Empty() {
-			return
-		}
-		var unknown []*node
-		for id := range to.All() {
-			m := r.ids[id]
-			if r.failed[pairOf(n, m)] != nil { // retryAll handles failed pairs
-				continue
-			}
-			result = pending
-			if !n.busy.Has(id) {
-				unknown = append(unknown, m)
-			}
-		}
-		if len(unknown) > 0 && r.mayProbe(o, len(unknown)) {
-			r.ask(o, Request{Kind: Probe}, n, unknown...)
-		}
-	}
 	for id := range g.members.All() {
-		probe(r.ids[id], h.all)
+		result = max(result, r.probeUnknown(r.ids[id], h.all, o))
 	}
-	if seen := g.all.Without(g.members); !seen.Empty() {
+	if outsiders := g.outsiders(); !outsiders.Empty() {
 		for id := range h.members.All() {
-			probe(r.ids[id], seen)
+			result = max(result, r.probeUnknown(r.ids[id], outsiders, o))
 		}
+	}
+	return result
+}
+
+// probeUnknown has n probe those of the given nodes for which it has no result. It returns pending if there are any.
+func (r *Rules) probeUnknown(n *node, to bitset.Set, o *Orders) verdict {
+	result := ready
+	var unknown []*node
+	for id := range to.Without(n.connectable).All() {
+		if n.failed.Has(id) { // retryAll handles failed pairs
+			continue
+		}
+		result = pending
+		if !n.busy.Has(id) {
+			unknown = append(unknown, r.ids[id])
+		}
+	}
+	if len(unknown) > 0 && r.mayProbe(o, len(unknown)) {
+		r.ask(o, Request{Kind: Probe}, n, unknown...)
 	}
 	return result
 }
@@ -225,7 +252,7 @@ func (r *Rules) probed(q Request, to *node, a Answer, err error, now time.Time) 
 		r.recordConnectable(from, to, now)
 	case err != nil: // the request itself failed, so the pair's state is unknown
 		f := r.failedPairOf(from, to, now)
-		f.turn, f.retry.next = from, now.Add(firstWait)
+		f.schedule(from, now.Add(firstWait))
 	case failed || q.Patient:
 		reason := ""
 		if len(q.To) == 1 {
@@ -235,7 +262,7 @@ func (r *Rules) probed(q Request, to *node, a Answer, err error, now time.Time) 
 	case len(a.Reached) > 0: // other pairs succeeded, so the node was just busy; this pair will be probed again
 	default:
 		f := r.failedPairOf(from, to, now)
-		f.turn, f.retry.next = from, now // retry this pair alone, with a longer timeout
+		f.schedule(from, now) // retry this pair alone, with a longer timeout
 	}
 }
 
@@ -252,7 +279,7 @@ func (r *Rules) connect(o *Orders, n *node, to []*node) {
 func (r *Rules) connected(from, to *node, reached bool, err error, now time.Time) {
 	if reached {
 		r.forgetFailure(from, to)
-		if !from.sees.Has(to.id) || !to.sees.Has(from.id) {
+		if !from.sees.Has(to.id) || !to.sees.Has(from.id) { // wait for both nodes to report the connection
 			r.links = append(r.links, expiry{from, to, now.Add(r.scaled(linkFor))})
 			return
 		}
@@ -267,45 +294,56 @@ func (r *Rules) connected(from, to *node, reached bool, err error, now time.Time
 // joinGroups connects all pairs of nodes from different groups at once. Connecting one pair and leaving the rest to
 // Erlang's global module would be slower, and would fail if dist_auto_connect is disabled.
 func (r *Rules) joinGroups(groups []*group, o *Orders) {
-	ask := make([][]*node, len(r.ids))
+	plan := r.newPlan()
 	for i, g := range groups {
 		for _, h := range groups[:i] {
-			x := r.groupPairOf(g, h, o.now)
-			x.joins++
-			x.joined = o.now
-			x.state = pairUnknown
-			x.retry = retry{}
-			x.same = nil
-			x.disturbed = ""
-			r.pairUp(g, h, ask)
+			r.groupPairOf(g, h, o.now).recordJoin(o.now)
+			r.pairUp(g, h, plan)
 		}
 	}
-	for id, to := range ask {
+	r.carryOut(plan, o)
+}
+
+// A plan lists, for each node ID, the peers that the node should connect to.
+type plan [][]*node
+
+func (r *Rules) newPlan() plan { return make(plan, len(r.ids)) }
+
+func (p plan) add(from, to *node) { p[from.id] = append(p[from.id], to) }
+
+// carryOut requests the connections in a plan.
+func (r *Rules) carryOut(p plan, o *Orders) {
+	for id, to := range p {
 		if len(to) > 0 {
 			r.connect(o, r.ids[id], to)
 		}
 	}
 }
 
-// pairUp plans the connections between two groups. It appends to ask[id] the peers that node id should connect to.
-func (r *Rules) pairUp(g, h *group, ask [][]*node) {
+// pairUp adds the connections between two groups to the plan, each in a direction in which its probe has succeeded.
+func (r *Rules) pairUp(g, h *group, plan plan) {
 	for id := range g.members.All() {
 		n := r.ids[id]
 		for other := range h.all.All() {
 			m := r.ids[other]
-			switch {
-			case !n.connectable.Has(other), m.Excluded:
-			case n.reaches.Has(other):
-				ask[id] = append(ask[id], m)
-			case m.isMember():
-				ask[other] = append(ask[other], n)
+			if !n.connectable.Has(other) || m.Excluded {
+				continue
+			}
+			if n.reaches.Has(other) {
+				plan.add(n, m)
+			} else if m.isMember() {
+				plan.add(m, n)
 			}
 		}
 	}
-	for id := range g.all.Without(g.members).All() {
+	for id := range g.outsiders().All() {
+		outsider := r.ids[id]
+		if outsider.Excluded {
+			continue
+		}
 		for other := range h.members.All() {
-			if n := r.ids[id]; r.ids[other].reaches.Has(id) && !n.Excluded {
-				ask[other] = append(ask[other], n)
+			if m := r.ids[other]; m.reaches.Has(id) {
+				plan.add(m, outsider)
 			}
 		}
 	}

@@ -27,7 +27,8 @@ type identity struct {
 func (d *nameConflict) identified(asked *node, id int64) {
 	for i := range d.sides {
 		if s := &d.sides[i]; s.asked == asked {
-			s.id, s.known = id, true
+			s.id = id
+			s.known = true
 		}
 	}
 }
@@ -43,14 +44,14 @@ func (r *Rules) compareNames(groups []*group, o *Orders) {
 		}
 	}
 	for i, g := range groups {
-		outside := g.all.Without(g.members)
-		for id := range outside.All() {
+		for id := range g.outsiders().All() {
 			j := groupIndex[id] - 1
 			if j < 0 {
 				continue
 			}
 			g.disputed = r.ids[id]
-			smaller, larger := groups[max(i, j)], groups[min(i, j)]
+			larger := groups[min(i, j)]
+			smaller := groups[max(i, j)]
 			x := r.groupPairOf(smaller, larger, o.now)
 			if shared := smaller.all.And(larger.all).Without(x.harmless); !shared.Empty() {
 				r.checkNameConflict(x, smaller, larger, shared, o)
@@ -63,7 +64,8 @@ func (r *Rules) compareNames(groups []*group, o *Orders) {
 // must reach the same node under that name. Nodes that have reported their own view are skipped; see compareNames.
 func (r *Rules) compareOutsiders(x *groupPair, g, h *group, o *Orders) verdict {
 	var withoutView bitset.Set
-	for id := range g.all.Or(h.all).Without(g.members.Or(h.members)).Without(x.same).Without(x.harmless).All() {
+	outsiders := g.all.Or(h.all).Without(g.members).Without(h.members)
+	for id := range outsiders.Without(x.same).Without(x.harmless).All() {
 		if n := r.ids[id]; !n.hasView && !n.notErlang {
 			withoutView.Add(id)
 		}
@@ -78,44 +80,49 @@ func (r *Rules) compareOutsiders(x *groupPair, g, h *group, o *Orders) verdict {
 func (r *Rules) checkNameConflict(x *groupPair, g, h *group, names bitset.Set, o *Orders) verdict {
 	d := &x.conflict
 	if d.node == nil || !names.Has(d.node.id) {
-		for id := range names.All() {
-			*d = nameConflict{node: r.ids[id], since: o.now, next: o.now.Add(conflictDelay)}
-			// If only one group is connected to the node, give the local node time to connect to it first.
-			if !g.all.Has(id) || !h.all.Has(id) {
-				d.next = latest(g.first.Up, h.first.Up).Add(conflictDelay)
-			}
-			break
-		}
+		*d = newNameConflict(r.first(names), g, h, o.now)
 	}
 	if !o.due(d.next) {
 		return pending
 	}
-	n := d.node
-	for i, side := range []*group{g, h} {
-		s := &d.sides[i]
-		switch {
-		case s.known:
-		case side.members.Has(n.id):
-			s.id, s.known = n.view.ID, true
-		case s.asked == nil || !side.members.Has(s.asked.id):
-			kind := Identify
-			candidates := side.members.And(n.seenBy)
-			if candidates.Empty() { // no member is connected to n (see compareOutsiders), so one has to connect briefly
-				kind = Visit
-				candidates = side.members
-			}
-			for id := range candidates.All() {
-				s.asked = r.ids[id]
-				r.ask(o, Request{Kind: kind, groups: x}, s.asked, n)
-				break
-			}
-		}
+	r.identify(x, g, &d.sides[0], o)
+	r.identify(x, h, &d.sides[1], o)
+	if d.sides[0].known && d.sides[1].known {
+		r.resolveNameConflict(x, g, h, o)
 	}
-	if !d.sides[0].known || !d.sides[1].known {
-		return pending
-	}
-	r.resolveNameConflict(x, g, h, o)
 	return pending
+}
+
+func newNameConflict(n *node, g, h *group, now time.Time) nameConflict {
+	start := now
+	if !g.all.Has(n.id) || !h.all.Has(n.id) {
+		// Only one group is connected to the node, so give the local node time to connect to it first.
+		start = latest(g.first.Up, h.first.Up)
+	}
+	return nameConflict{node: n, since: now, next: start.Add(conflictDelay)}
+}
+
+// identify finds out which node the name in x.conflict refers to in group g, and stores the result in s.
+func (r *Rules) identify(x *groupPair, g *group, s *identity, o *Orders) {
+	n := x.conflict.node
+	if s.known {
+		return
+	}
+	if g.members.Has(n.id) {
+		s.id = n.view.ID
+		s.known = true
+		return
+	}
+	if s.asked != nil && g.members.Has(s.asked.id) { // the request is in progress
+		return
+	}
+	kind := Identify
+	s.asked = r.first(g.members.And(n.seenBy))
+	if s.asked == nil { // no member is connected to n (see compareOutsiders), so one has to connect briefly
+		kind = Visit
+		s.asked = r.first(g.members)
+	}
+	r.ask(o, Request{Kind: kind, groups: x}, s.asked, n)
 }
 
 // resolveNameConflict compares the identities that the two groups have reported.
@@ -123,18 +130,21 @@ func (r *Rules) resolveNameConflict(x *groupPair, g, h *group, o *Orders) {
 	d := &x.conflict
 	n := d.node
 	wait := firstWait
-	switch a, b := d.sides[0].id, d.sides[1].id; {
+	a, b := d.sides[0].id, d.sides[1].id
+	isShared := g.all.Has(n.id) && h.all.Has(n.id)
+	switch {
 	case a != 0 && b != 0 && a != b:
 		r.reportDuplicateName(n, d, o.now)
 		wait = min(max(o.now.Sub(d.since), firstWait), maxWait)
-	case a == b && (!g.all.Has(n.id) || !h.all.Has(n.id)): // only one group is connected to n
+	case a == b && !isShared: // only one group is connected to n
 		x.same.Add(n.id)
 		wait = 0
 	case !g.members.Has(n.id) && !h.members.Has(n.id): // n is in neither group, so it needn't prevent the join
 		x.harmless.Add(n.id)
 		wait = 0
 	case a == b: // n is connected to both groups, but its view is outdated, so request a new one
-		n.view.Version, n.watching = 0, false
+		n.view.Version = 0
+		n.watching = false
 	default:
 		// One group is still connected to an earlier node with n's name, whose machine failed. When that connection times
 		// out, global makes all nodes disconnect from any node with that name, so the new node must not join until then.

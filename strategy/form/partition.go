@@ -47,10 +47,12 @@ func (r *Rules) partition(topology string, groups []*group) *Partition {
 	firsts := make(map[*node]bool)
 	p := &Partition{}
 	for _, x := range r.groupPairs {
-		if x.state != pairSplit || x.topology != topology || x.failures < partitionAttempts || x.tried.Node == "" {
+		if x.topology != topology || !x.isPartition() {
 			continue
 		}
-		firsts[x.groups[0]], firsts[x.groups[1]] = true, true
+		for _, first := range x.groups {
+			firsts[first] = true
+		}
 		if p.Since.IsZero() || x.retry.since.Before(p.Since) {
 			p.Since = x.retry.since.UTC()
 		}

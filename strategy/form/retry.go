@@ -17,7 +17,8 @@ type retry struct {
 // refuse records that the nodes refuse to connect although the port is reachable.
 func (x *retry) refuse(now time.Time) {
 	if !x.refused {
-		x.refused, x.since = true, now
+		x.refused = true
+		x.since = now
 	}
 }
 
@@ -53,6 +54,12 @@ type failedPair struct {
 	reason    string // why they can't connect; empty until both nodes have tried
 	reported  bool
 	disturbed string // the message from reportInterference; empty if no interference was detected
+}
+
+// schedule sets which of the two nodes makes the next attempt, and when.
+func (f *failedPair) schedule(from *node, at time.Time) {
+	f.turn = from
+	f.retry.next = at
 }
 
 // byName returns the two nodes, sorted by name.
@@ -92,7 +99,7 @@ func (r *Rules) forgetFailure(a, b *node) {
 // directions are retried with a delay.
 func (r *Rules) fail(from, to *node, reason string, now time.Time) {
 	f := r.failedPairOf(from, to, now)
-	f.turn, f.retry.next = to, now
+	f.schedule(to, now)
 	f.tries = f.tries%2 + 1
 	if f.tries == 1 && to.isMember() {
 		return
@@ -100,11 +107,19 @@ func (r *Rules) fail(from, to *node, reason string, now time.Time) {
 	f.tries = 2
 	f.retry.next = now.Add(r.wait(f.retry, now))
 	reason = failureReason(f.a, f.b, reason)
-	// Report the pair again only if the new reason is more specific.
-	if f.reason == "" || f.reason == Unreachable && reason != Unreachable {
-		f.reason, f.reported = reason, false
+	if isMoreSpecific(reason, f.reason) { // only then is the pair reported again
+		f.reason = reason
+		f.reported = false
 		f.disturbed = ""
 	}
+}
+
+// isMoreSpecific reports whether a reason for a failure says more than the previous one, which may be empty.
+func isMoreSpecific(reason, previous string) bool {
+	if previous == Unreachable {
+		return reason != Unreachable
+	}
+	return previous == ""
 }
 
 // retry retries a failed pair if an attempt is due. Once both directions have failed, it uses port checks instead of
@@ -131,12 +146,13 @@ func (r *Rules) retry(f *failedPair, o *Orders) {
 // recovered, so the pair is probed immediately. Otherwise, the other node makes the next attempt.
 func (r *Rules) reached(from, to *node, a Answer, now time.Time) {
 	f := r.failed[pairOf(from, to)]
-	switch {
-	case f == nil || from.busy.Has(to.id):
-	case slices.Contains(a.Reached, to.Name):
+	if f == nil || from.busy.Has(to.id) {
+		return
+	}
+	if slices.Contains(a.Reached, to.Name) {
 		f.retry.refuse(now) // assume that the probe will be refused; if it succeeds, f is removed
-		f.turn, f.retry.next = from, now
-	default:
+		f.schedule(from, now)
+	} else {
 		f.turn = to
 	}
 }

@@ -77,12 +77,18 @@ type expiry struct {
 	at   time.Time
 }
 
+func (e expiry) involves(n *node) bool { return e.a == n || e.b == n }
+
 // New returns a Rules with no nodes. The random function must return numbers in [0, 1).
 func New(random func() float64) *Rules {
 	return &Rules{
-		random: random, window: minPairs, nodes: make(map[string]*node),
-		failed: make(map[pair]*failedPair), groupPairs: make(map[[2]string]*groupPair),
-		joins: make(map[string]uint64), reported: make(map[string]string),
+		random:     random,
+		window:     minPairs,
+		nodes:      make(map[string]*node),
+		failed:     make(map[pair]*failedPair),
+		groupPairs: make(map[[2]string]*groupPair),
+		joins:      make(map[string]uint64),
+		reported:   make(map[string]string),
 	}
 }
 
@@ -95,16 +101,17 @@ func (r *Rules) Decisions() []events.Decision {
 
 // get returns the named node, creating it if necessary.
 func (r *Rules) get(name string) *node {
-	n := r.nodes[name]
-	if n == nil {
-		n = &node{Member: Member{Name: name}, id: slices.Index(r.ids, nil)}
-		if n.id < 0 {
-			n.id = len(r.ids)
-			r.ids = append(r.ids, nil)
-		}
-		r.ids[n.id] = n
-		r.nodes[name] = n
+	if n := r.nodes[name]; n != nil {
+		return n
 	}
+	id := slices.Index(r.ids, nil)
+	if id < 0 {
+		id = len(r.ids)
+		r.ids = append(r.ids, nil)
+	}
+	n := &node{Member: Member{Name: name}, id: id}
+	r.ids[id] = n
+	r.nodes[name] = n
 	return n
 }
 
@@ -142,7 +149,8 @@ func (r *Rules) reset(n *node, now time.Time) {
 	n.failures = 0
 	n.watchErr = nil
 	r.unlink(n) // a node that restarts has to join again
-	n.changedAt, n.lostAt = now, time.Time{}
+	n.changedAt = now
+	n.lostAt = time.Time{}
 	if !n.Up.IsZero() { // n was connected and may have restarted, which would invalidate earlier probes
 		for id := range n.connectable.All() {
 			r.ids[id].connectable.Remove(n.id)
@@ -163,7 +171,7 @@ func (r *Rules) unlink(n *node) {
 		r.ids[id].joining.Remove(n.id)
 	}
 	n.joining = nil
-	r.links = slices.DeleteFunc(r.links, func(e expiry) bool { return e.a == n || e.b == n })
+	r.links = slices.DeleteFunc(r.links, func(e expiry) bool { return e.involves(n) })
 }
 
 // setSees replaces the set of nodes that n is connected to.
@@ -179,22 +187,29 @@ func (r *Rules) setSees(n *node, sees bitset.Set) {
 
 // forget removes the nodes that were missing from the last Update, once no other node is connected to them.
 func (r *Rules) forget() {
-	for name, n := range r.nodes {
-		if n.generation == r.generation || !n.seenBy.Empty() || !n.busy.Empty() || !n.joining.Empty() {
-			continue
+	for _, n := range r.nodes {
+		if n.generation != r.generation && !n.isInUse() {
+			r.remove(n)
 		}
-		r.unlink(n)
-		delete(r.nodes, name)
-		r.ids[n.id] = nil
-		for _, other := range r.nodes {
-			other.met.Remove(n.id)
-			other.connectable.Remove(n.id)
-			other.reaches.Remove(n.id)
-		}
-		r.probeResults = slices.DeleteFunc(r.probeResults, func(e expiry) bool { return e.a == n || e.b == n })
-		for id := range n.failed.All() {
-			r.forgetFailure(n, r.ids[id])
-		}
+	}
+}
+
+// isInUse reports whether a connection or a request still refers to n.
+func (n *node) isInUse() bool { return !n.seenBy.Empty() || !n.busy.Empty() || !n.joining.Empty() }
+
+// remove deletes n and every reference to it, so that its ID can be reused.
+func (r *Rules) remove(n *node) {
+	r.unlink(n)
+	delete(r.nodes, n.Name)
+	r.ids[n.id] = nil
+	for _, other := range r.nodes {
+		other.met.Remove(n.id)
+		other.connectable.Remove(n.id)
+		other.reaches.Remove(n.id)
+	}
+	r.probeResults = slices.DeleteFunc(r.probeResults, func(e expiry) bool { return e.involves(n) })
+	for id := range n.failed.All() {
+		r.forgetFailure(n, r.ids[id])
 	}
 }
 
@@ -202,7 +217,7 @@ func (r *Rules) forget() {
 func (r *Rules) Done(q Request, a Answer, err error, now time.Time) {
 	from := r.nodes[q.From]
 	if q.Kind == Watch {
-		if from != nil && from.watching && from.watch == q.watch {
+		if from != nil && from.awaits(q) {
 			r.watched(from, a.View, err, now)
 		}
 		return
@@ -214,35 +229,39 @@ func (r *Rules) Done(q Request, a Answer, err error, now time.Time) {
 		r.adapt(now.Sub(q.at), len(q.To))
 	}
 	for _, name := range q.To {
-		to := r.nodes[name]
-		if from == nil || to == nil { // a node was removed; this can happen only during Reach, which doesn't mark nodes as busy
-			continue
-		}
-		if q.Kind != Reach {
-			r.clearBusy(from, to)
-		}
-		switch q.Kind {
-		case Probe:
-			r.probesInFlight--
-			if q.groups != nil {
-				r.triedOnePair(q, to, a, now)
-			} else {
-				r.probed(q, to, a, err, now)
-			}
-		case Reach:
-			if q.groups != nil {
-				r.triedOnePair(q, to, a, now)
-			} else {
-				r.reached(from, to, a, now)
-			}
-		case Identify, Visit:
-			q.groups.conflict.identified(from, a.ID)
-		case Connect:
-			r.connected(from, to, slices.Contains(a.Reached, name), err, now)
+		// A node may have been removed during Reach, which doesn't mark nodes as busy.
+		if to := r.nodes[name]; from != nil && to != nil {
+			r.pairDone(q, to, a, err, now)
 		}
 	}
 	if q.Kind == Connect {
 		r.reportJoined(q, a, err, now)
+	}
+}
+
+// awaits reports whether q is n's current Watch.
+func (n *node) awaits(q Request) bool { return n.watching && n.watch == q.watch }
+
+// pairDone handles the result of a request for one of the nodes in q.To.
+func (r *Rules) pairDone(q Request, to *node, a Answer, err error, now time.Time) {
+	from := r.nodes[q.From]
+	if q.Kind != Reach {
+		r.clearBusy(from, to)
+	}
+	if q.Kind == Probe {
+		r.probesInFlight--
+	}
+	switch {
+	case q.Kind == Connect:
+		r.connected(from, to, slices.Contains(a.Reached, to.Name), err, now)
+	case q.Kind == Identify, q.Kind == Visit:
+		q.groups.conflict.identified(from, a.ID)
+	case q.groups != nil:
+		r.triedOnePair(q, to, a, now)
+	case q.Kind == Probe:
+		r.probed(q, to, a, err, now)
+	case q.Kind == Reach:
+		r.reached(from, to, a, now)
 	}
 }
 
@@ -269,13 +288,19 @@ func (r *Rules) watched(n *node, v View, err error, now time.Time) {
 	switch {
 	case errors.Is(err, ErrNotErlang):
 		n.notErlang = true
-		return
 	case err != nil:
 		n.failures = min(n.failures+1, 6)
 		n.watchFrom = now.Add(firstWait / 2 << n.failures)
-		return
+	default:
+		n.failures = 0
+		n.watchFrom = now
+		r.setView(n, v, now)
+		r.confirmLinks(n)
 	}
-	n.failures, n.watchFrom = 0, now
+}
+
+// setView stores the view that n has reported, and notes what has changed since its last one.
+func (r *Rules) setView(n *node, v View, now time.Time) {
 	var sees bitset.Set
 	for _, name := range v.Nodes {
 		if name != n.Name {
@@ -289,20 +314,25 @@ func (r *Rules) watched(n *node, v View, err error, now time.Time) {
 		n.changedAt = now
 	}
 	added := sees.Without(n.sees)
-	isFirst := !n.hasView
 	r.setSees(n, sees)
-	n.view, n.hasView = v, true
-	if !isFirst {
-		for _, name := range v.Transient {
-			added.Add(r.get(name).id)
-		}
-		r.noticeLinks(n, added, now)
+	n.view = v
+	if !n.hasView { // the connections in the first view may be of any age
+		n.hasView = true
+		return
 	}
+	for _, name := range v.Transient {
+		added.Add(r.get(name).id)
+	}
+	r.noticeLinks(n, added, now)
+}
+
+// confirmLinks completes the joins of n that both sides now report.
+func (r *Rules) confirmLinks(n *node) {
 	for id := range n.sees.And(n.seenBy).All() {
 		other := r.ids[id]
 		n.met.Add(id)
 		other.met.Add(n.id)
-		if !n.busy.Has(id) { // both sides report the connection, so the join is complete
+		if !n.busy.Has(id) {
 			n.joining.Remove(id)
 			other.joining.Remove(n.id)
 		}
@@ -322,7 +352,9 @@ type Orders struct {
 // mayProbe reports whether the given number of pairs may be probed now. Once a probe has to wait, so do all later ones
 // in this tick, because small probes would otherwise starve large ones.
 func (r *Rules) mayProbe(o *Orders, pairs int) bool {
-	o.full = o.full || r.probesInFlight > 0 && r.probesInFlight+pairs > r.window
+	if r.probesInFlight > 0 && r.probesInFlight+pairs > r.window {
+		o.full = true
+	}
 	return !o.full
 }
 
@@ -372,13 +404,7 @@ func (r *Rules) Tick(now time.Time) Orders {
 	o := Orders{now: now, probes: make(map[*node]int)}
 	r.forget()
 	r.expire(&o)
-	for _, n := range r.ids {
-		if n != nil && n.mayAsk() && !n.watching && o.due(n.watchFrom) {
-			n.watching = true
-			n.watch++
-			r.ask(&o, Request{Kind: Watch, Version: n.view.Version, watch: n.watch}, n)
-		}
-	}
+	r.watchAll(&o)
 	groups := r.groups()
 	for _, g := range groups {
 		r.connectMissingPairs(g, &o)
@@ -386,9 +412,25 @@ func (r *Rules) Tick(now time.Time) Orders {
 	r.joinAll(groups, &o)
 	r.forgetGroupPairs(now)
 	r.forgetConnected()
-	r.report(groups, now)
+	r.reportDroppedLinks(now)
+	r.reportPartitions(groups, now)
+	r.reportFailedPairs(groups, now)
 	r.findSkipped(groups, now)
 	return o
+}
+
+// watchAll requests a new view from each node that has no Watch in progress.
+func (r *Rules) watchAll(o *Orders) {
+	for _, n := range r.ids {
+		if n == nil || !n.mayAsk() || n.watching {
+			continue
+		}
+		if o.due(n.watchFrom) {
+			n.watching = true
+			n.watch++
+			r.ask(o, Request{Kind: Watch, Version: n.view.Version, watch: n.watch}, n)
+		}
+	}
 }
 
 // expire removes outdated probe results, and gives up on requested connections that the nodes haven't reported in time.
@@ -417,15 +459,24 @@ func (r *Rules) scaled(d time.Duration) time.Duration {
 
 // mayAsk reports whether requests may run on n.
 func (n *node) mayAsk() bool {
-	return !n.Up.IsZero() && n.Topology != "" && !n.Excluded && !n.Hidden && !n.notErlang
+	if n.Up.IsZero() || n.Topology == "" {
+		return false
+	}
+	return !n.Excluded && !n.Hidden && !n.notErlang
 }
 
 // isMember reports whether n takes part in forming the cluster, so that the rules may connect it to other nodes.
 func (n *node) isMember() bool {
-	return n.mayAsk() && n.hasView && !n.view.Stopping && n.view.ConnectAll
+	if !n.mayAsk() || !n.hasView {
+		return false
+	}
+	return n.view.ConnectAll && !n.view.Stopping
 }
 
 // isOutsideMesh reports whether Erlang's global module leaves n out when it connects all nodes to each other.
 func (n *node) isOutsideMesh() bool {
-	return n.notErlang || n.Hidden || n.hasView && !n.view.ConnectAll
+	if n.notErlang || n.Hidden {
+		return true
+	}
+	return n.hasView && !n.view.ConnectAll
 }

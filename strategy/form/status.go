@@ -73,7 +73,8 @@ func (r *Rules) Status(topology string) Status {
 			s.Disturbed = max(s.Disturbed, f.disturbed)
 		}
 	}
-	if s.Partition = r.partition(topology, groups); s.Partition != nil {
+	s.Partition = r.partition(topology, groups)
+	if s.Partition != nil {
 		s.Apart = append(s.Apart, s.Partition.Tried)
 		for _, x := range r.groupPairs {
 			if x.state == pairSplit && x.topology == topology {
