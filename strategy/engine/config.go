@@ -83,7 +83,8 @@ func withUniqueNames(sources []strategy.Source, mesh strategy.Strategy) []strate
 
 // sameStrategy reports whether a and b are the same value. Values that can't be compared are never the same.
 func sameStrategy(a, b strategy.Strategy) bool {
-	return a != nil && b != nil && reflect.ValueOf(a).Comparable() && reflect.ValueOf(b).Comparable() && a == b
+	isComparable := func(s strategy.Strategy) bool { return s != nil && reflect.ValueOf(s).Comparable() }
+	return isComparable(a) && isComparable(b) && a == b
 }
 
 // Prune determines what happens to a connected node once no source lists it. The zero value is PruneNever. A

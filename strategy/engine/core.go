@@ -99,8 +99,13 @@ type target struct {
 
 func newCore(self string, random func() float64) *core {
 	return &core{
-		self: self, random: random, maxDials: 64, maxNodes: 10_000,
-		targets: make(map[string]*target), hosts: make(map[string]int), sources: make(map[string]*source),
+		self:     self,
+		random:   random,
+		maxDials: 64,
+		maxNodes: 10_000,
+		targets:  make(map[string]*target),
+		hosts:    make(map[string]int),
+		sources:  make(map[string]*source),
 	}
 }
 
@@ -114,6 +119,13 @@ func (c *core) record(t *target, d events.Decision) {
 	if len(c.decisions) < maxDecisions { // the queue is bounded because a blocked logger stops the engine from draining it
 		c.decisions = append(c.decisions, d)
 	}
+}
+
+// drain returns the queued decisions and log entries, and empties both queues.
+func (c *core) drain() ([]events.Decision, []logEntry) {
+	decisions, entries := c.decisions, c.entries
+	c.decisions, c.entries = nil, nil
+	return decisions, entries
 }
 
 func (t *target) remember(d events.Decision) {
@@ -136,6 +148,9 @@ func (c *core) get(name string, now time.Time) *target {
 
 // configured reports whether a source other than the mesh lists t.
 func (t *target) configured() bool { return len(t.wants) > 0 && t.wants[0].Source != meshName }
+
+// isDropped reports whether a source other than the mesh has listed t, and none does now.
+func (t *target) isDropped() bool { return !t.configured() && !t.unwantedSince.IsZero() }
 
 // cameUp handles a new connection to the named node.
 func (c *core) cameUp(name string, via Via, hidden bool, now time.Time) {
@@ -169,9 +184,12 @@ func (c *core) wentDown(name string, now time.Time) {
 		return
 	}
 	stable := now.Sub(t.since) >= stableAfter
-	t.up, t.since = false, now
-	if c.hosts[hostOf(name)]--; c.hosts[hostOf(name)] == 0 {
-		delete(c.hosts, hostOf(name))
+	t.up = false
+	t.since = now
+	host := hostOf(name)
+	c.hosts[host]--
+	if c.hosts[host] == 0 {
+		delete(c.hosts, host)
 	}
 	if !t.configured() {
 		t.cluster = ""
@@ -182,7 +200,8 @@ func (c *core) wentDown(name string, now time.Time) {
 		c.backOff(t, now)
 		return
 	}
-	t.flaps, t.backoff = 0, 0
+	t.flaps = 0
+	t.backoff = 0
 	t.next = now.Add(time.Duration(c.random() * float64(redialWithin)))
 }
 
@@ -205,33 +224,48 @@ func (c *core) dialed(name string, err error, now time.Time) {
 		return
 	}
 	c.backOff(t, now) // even if err is nil, which means that the node connected and has already gone down again
-	if _, refused := errors.AsType[*handshake.Error](err); err != nil && !refused && c.isForming(t) {
-		c.retrySoon(t, now)
-	}
 	if err == nil {
 		return
 	}
+	if _, refused := errors.AsType[*handshake.Error](err); !refused && c.isForming(t) {
+		c.retrySoon(t, now)
+	}
+	c.recordFailure(t, err, now)
+	if !t.wasUpRecently(now) {
+		c.restore(t, now)
+	}
+}
+
+// wasUpRecently reports whether t, which is down, was connected less than recentFor ago.
+func (t *target) wasUpRecently(now time.Time) bool {
+	return !t.since.IsZero() && now.Sub(t.since) < recentFor
+}
+
+// recordFailure counts a failed dial, and records a decision if the error is new.
+func (c *core) recordFailure(t *target, err error, now time.Time) {
 	isNewError := t.lastErr == nil || t.withheld || t.lastErr.Error() != err.Error()
 	t.attempts++
 	t.lastErr = err
 	// If a hidden node went down recently, don't report the error yet. It is often a shell or script that has exited, and
 	// its source will soon drop it.
-	t.withheld = t.hidden && now.Sub(t.since) < recentFor
+	t.withheld = t.hidden && t.wasUpRecently(now)
 	if isNewError && !t.withheld {
 		c.record(t, events.Decision{Time: now, Kind: KindFailed, Reason: err.Error()})
-	}
-	if now.Sub(t.since) >= recentFor {
-		c.restore(t, now)
 	}
 }
 
 // backOff doubles the delay before the next dial of t, up to a limit.
 func (c *core) backOff(t *target, now time.Time) {
 	limit := maxBackoff
-	if !t.since.IsZero() && now.Sub(t.since) < recentFor && t.flaps <= flapLimit {
+	if t.wasUpRecently(now) && t.flaps <= flapLimit {
 		limit = recentMax
 	}
-	t.backoff = min(max(2*t.backoff, minBackoff), limit)
+	c.delay(t, 2*t.backoff, limit, now)
+}
+
+// delay sets the backoff of t, keeping it between minBackoff and limit, and schedules the next dial with 20% jitter.
+func (c *core) delay(t *target, backoff, limit time.Duration, now time.Time) {
+	t.backoff = min(max(backoff, minBackoff), limit)
 	jitter := 0.8 + 0.4*c.random()
 	t.next = now.Add(time.Duration(jitter * float64(t.backoff)))
 }
@@ -245,8 +279,7 @@ func (c *core) isForming(t *target) bool {
 // delay is proportional to the number of missing nodes, which keeps the total at about 100 dials per second. The delay
 // stays between minBackoff and maxBackoff.
 func (c *core) retrySoon(t *target, now time.Time) {
-	t.backoff = min(max(minBackoff, time.Duration(c.missing)*missingWait), maxBackoff)
-	t.next = now.Add(time.Duration((0.8 + 0.4*c.random()) * float64(t.backoff)))
+	c.delay(t, time.Duration(c.missing)*missingWait, maxBackoff, now)
 }
 
 type actions struct {
@@ -268,6 +301,7 @@ func (c *core) tick(now time.Time) actions {
 		c.confirmWhenDue(c.sources[name], now, &o)
 	}
 	c.forget(now)
+	c.countMissing()
 	c.dialAll(now, &o)
 	c.pruneAll(now, &o)
 	c.formed = c.formed || c.hasFormed()
@@ -279,7 +313,10 @@ func (c *core) tick(now time.Time) actions {
 func (c *core) forget(now time.Time) {
 	var idle []*target
 	for _, t := range c.targets {
-		if !t.up && !t.dialing && len(t.wants) == 0 && !c.isReplaced(t) {
+		if t.up || t.dialing {
+			continue
+		}
+		if len(t.wants) == 0 && !c.isReplaced(t) {
 			idle = append(idle, t)
 		}
 	}
@@ -292,40 +329,59 @@ func (c *core) forget(now time.Time) {
 	}
 }
 
-// dialAll adds the nodes that are due to o.dial, as far as the quotas allow. Retries are ordered most overdue first. First
-// dials are ordered newest first, so that a newly listed node doesn't wait behind a long list of unresponsive addresses.
+// countMissing updates c.missing and c.failing.
+func (c *core) countMissing() {
+	c.missing = 0
+	c.failing = 0
+	for _, t := range c.targets {
+		if !t.isMissing() {
+			continue
+		}
+		c.missing++
+		if t.attempts > 0 {
+			c.failing++
+		}
+	}
+}
+
+// isMissing reports whether t should be connected, but isn't.
+func (t *target) isMissing() bool { return !t.up && t.mayDial() }
+
+// dialAll adds the nodes that are due to o.dial, as far as the quotas allow.
 func (c *core) dialAll(now time.Time, o *actions) {
 	busy := make(map[quota]int) // current dials
 	var due []*target
-	c.missing, c.failing = 0, 0
 	for _, t := range c.targets {
-		if !t.up && t.mayDial() {
-			c.missing++
-			c.failing += min(t.attempts, 1)
-		}
-		switch {
-		case t.dialing:
+		if t.dialing {
 			busy[t.quota]++
-		case t.up, !t.mayDial():
-		case c.dialAt(t).After(now):
-			o.wakeAt(c.dialAt(t))
-		default:
+			continue
+		}
+		if !t.isMissing() {
+			continue
+		}
+		if at := c.dialAt(t); at.After(now) {
+			o.wakeAt(at)
+		} else {
 			due = append(due, t)
 		}
 	}
-	slices.SortFunc(due, func(a, b *target) int {
-		order := a.next.Compare(b.next)
-		if a.dialClass() == newNode {
-			order = -order
-		}
-		return cmp.Or(cmp.Compare(a.dialClass(), b.dialClass()), order, strings.Compare(a.name, b.name))
-	})
+	slices.SortFunc(due, dialOrder)
 	for _, t := range due {
 		if c.takeQuota(t, busy) {
 			t.dialing = true
 			o.dial = append(o.dial, t.name)
 		}
 	}
+}
+
+// dialOrder orders retries most overdue first. First dials are ordered newest first, so that a newly listed node doesn't
+// wait behind a long list of unresponsive addresses.
+func dialOrder(a, b *target) int {
+	byTime := a.next.Compare(b.next)
+	if a.dialClass() == newNode {
+		byTime = -byTime
+	}
+	return cmp.Or(cmp.Compare(a.dialClass(), b.dialClass()), byTime, strings.Compare(a.name, b.name))
 }
 
 // quota identifies a set of dials, of which at most maxDials may run at once. Each source has one quota per dialClass, so
@@ -369,7 +425,12 @@ func (c *core) takeQuota(t *target, busy map[quota]int) bool {
 
 // mayDial reports whether t may be dialed, now or later. A pruned node may be dialed only if a source other than the mesh
 // lists it again.
-func (t *target) mayDial() bool { return t.configured() || len(t.wants) > 0 && !t.pruned }
+func (t *target) mayDial() bool {
+	if t.pruned {
+		return t.configured()
+	}
+	return len(t.wants) > 0
+}
 
 // dialAt returns when to dial t.
 func (c *core) dialAt(t *target) time.Time { return later(t.next, c.leavingUntil(t)) }
@@ -377,13 +438,11 @@ func (c *core) dialAt(t *target) time.Time { return later(t.next, c.leavingUntil
 // leavingUntil returns the time before which t must not be dialed because it seems to have left the cluster, or the zero
 // time. A node seems to have left if its sources have dropped it. The same goes for a node that went down and that all its
 // sources omit from their latest results, even though those results are still unconfirmed (see suspectFor).
-func (c *core) leavingUntil(t *target) (until time.Time) {
-	if !t.configured() {
-		if !t.unwantedSince.IsZero() {
-			until = t.unwantedSince.Add(leaveFor)
-		}
-		return until
+func (c *core) leavingUntil(t *target) time.Time {
+	if t.isDropped() {
+		return t.unwantedSince.Add(leaveFor)
 	}
+	var until time.Time
 	for _, w := range t.wants {
 		if w.Source == meshName {
 			continue
@@ -444,39 +503,44 @@ func (c *core) members() int {
 func (c *core) pruneAll(now time.Time, o *actions) {
 	var unwanted []*target
 	for _, t := range c.targets {
-		if t.up && !t.disconnecting && !t.configured() && !t.unwantedSince.IsZero() {
+		if t.up && !t.disconnecting && t.isDropped() {
 			unwanted = append(unwanted, t)
 		}
 	}
 	slices.SortFunc(unwanted, func(a, b *target) int { return strings.Compare(a.name, b.name) })
 	for _, t := range unwanted {
-		at := t.unwantedSince
-		if c.prune > PruneNow {
-			at = at.Add(time.Duration(c.prune))
-		}
-		reason := ""
-		switch {
-		case t.via == ViaPeer:
-			reason = "it connected to us"
-		case t.via == ViaApplication:
-			reason = "the application uses the connection"
-		case c.prune <= PruneNever:
-			reason = "prune is " + c.prune.String()
-		case at.After(now):
-			reason = "prune is " + c.prune.String()
-			o.wakeAt(at)
-		case !t.hidden && c.members() <= c.minMembers:
-			reason = fmt.Sprintf("at least %d members are required", c.minMembers)
-		default:
-			t.disconnecting, t.pruned = true, true
+		reason := c.whyKeep(t, now, o)
+		if reason == "" {
+			t.disconnecting = true
+			t.pruned = true
 			o.disconnect = append(o.disconnect, t.name)
-			continue
-		}
-		if t.kept != reason {
+		} else if reason != t.kept {
 			t.kept = reason
 			c.record(t, events.Decision{Time: now, Kind: KindKept, Reason: reason})
 		}
 	}
+}
+
+// whyKeep returns why a node that is no longer listed stays connected, or "" if it is to be disconnected now.
+func (c *core) whyKeep(t *target, now time.Time, o *actions) string {
+	due := t.unwantedSince
+	if c.prune > PruneNow {
+		due = due.Add(time.Duration(c.prune))
+	}
+	switch {
+	case t.via == ViaPeer:
+		return "it connected to us"
+	case t.via == ViaApplication:
+		return "the application uses the connection"
+	case c.prune <= PruneNever:
+		return "prune is " + c.prune.String()
+	case due.After(now):
+		o.wakeAt(due)
+		return "prune is " + c.prune.String()
+	case !t.hidden && c.members() <= c.minMembers:
+		return fmt.Sprintf("at least %d members are required", c.minMembers)
+	}
+	return ""
 }
 
 // disconnected handles the result of a disconnect that tick requested. closed is false if the connection was kept.

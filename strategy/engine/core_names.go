@@ -46,9 +46,14 @@ func (e *AbsentError) Unwrap() error { return e.Err }
 // isAbsent reports whether t's name is a wrong guess: the host has no node with that name, but we are connected to
 // another node on that host.
 func (c *core) isAbsent(t *target) bool {
-	_, unknown := errors.AsType[*AbsentError](t.lastErr)
+	if _, ok := errors.AsType[*AbsentError](t.lastErr); !ok {
+		return false
+	}
 	isCertain := func(w Want) bool { return w.basename == "" }
-	return unknown && t.since.IsZero() && c.hosts[hostOf(t.name)] > 0 && !slices.ContainsFunc(t.wants, isCertain)
+	if !t.since.IsZero() || slices.ContainsFunc(t.wants, isCertain) { // the name is known to be right
+		return false
+	}
+	return c.hosts[hostOf(t.name)] > 0
 }
 
 func hostOf(name string) string {
@@ -59,7 +64,10 @@ func hostOf(name string) string {
 // accepts implements Engine.Accepts.
 func (c *core) accepts(listed, own string) bool {
 	t := c.targets[listed]
-	if t == nil || isLoopback(own) && !isLoopback(listed) { // a loopback name is not unique across hosts
+	if t == nil {
+		return false
+	}
+	if isLoopback(own) && !isLoopback(listed) { // a loopback name is not unique across hosts
 		return false
 	}
 	alive, _, _ := strings.Cut(own, "@")
@@ -74,7 +82,10 @@ func (c *core) accepts(listed, own string) bool {
 func (c *core) mayBeAlias(name string) bool {
 	alive, host, _ := strings.Cut(name, "@")
 	ip, err := netip.ParseAddr(host)
-	if t := c.targets[name]; err != nil || t == nil || !t.since.IsZero() {
+	if err != nil {
+		return false
+	}
+	if t := c.targets[name]; t == nil || !t.since.IsZero() {
 		return false
 	}
 	for _, t := range c.targets {
@@ -90,8 +101,11 @@ func (c *core) mayBeAlias(name string) bool {
 }
 
 func isLoopback(name string) bool {
-	ip, err := netip.ParseAddr(hostOf(name))
-	return err == nil && ip.IsLoopback() || hostOf(name) == "localhost"
+	host := hostOf(name)
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return ip.IsLoopback()
+	}
+	return host == "localhost"
 }
 
 // rename handles a node whose real name, e.Name, differs from the listed one. It moves t.wants to the target for e.Name.
@@ -102,10 +116,11 @@ func (c *core) rename(t *target, e *OwnNameError, now time.Time) {
 	c.record(t, events.Decision{Time: now, Kind: KindRenamed, Peer: e.Name, Reason: e.Error()})
 	wants := t.wants
 	t.wants = nil
+	if e.Name == c.self {
+		return
+	}
 	for _, w := range wants {
-		if e.Name != c.self {
-			c.move(w, c.get(e.Name, now), t.name)
-		}
+		c.move(w, c.get(e.Name, now), t.name)
 	}
 }
 
@@ -153,7 +168,7 @@ func (c *core) restore(t *target, now time.Time) {
 // move adds w to t.wants, unless w's source already lists t. The listed argument is the name under which the source lists
 // the node, or "" if the source uses t.name.
 func (c *core) move(w Want, t *target, listed string) {
-	if slices.ContainsFunc(t.wants, func(other Want) bool { return other.Source == w.Source }) {
+	if t.isListedBy(w.Source) {
 		return
 	}
 	t.wants = append(t.wants, w.under(listed))

@@ -57,7 +57,10 @@ func (c *core) startSource(name string) {
 	s.failing = false
 	s.suspect = nil
 	s.skipped = nil
-	s.warning, s.hasAnswered, s.hasWorked, s.outage = "", false, false, outage{}
+	s.warning = ""
+	s.hasAnswered = false
+	s.hasWorked = false
+	s.outage = outage{}
 }
 
 // removeSource removes a source and drops its nodes.
@@ -120,31 +123,41 @@ func (c *core) accept(s *source, set strategy.Set, now time.Time) map[string]str
 	accepted := make(map[string]strategy.Node)
 	refused := ""
 	for _, n := range strategy.Merge(set.Nodes) {
-		err := strategy.CheckName(n.Name)
 		if len(accepted) == c.maxNodes {
-			err = fmt.Errorf("it lists more than %d nodes", c.maxNodes)
+			refused = cmp.Or(refused, fmt.Sprintf("it lists more than %d nodes", c.maxNodes))
+			break
+		}
+		if err := strategy.CheckName(n.Name); err != nil {
+			refused = cmp.Or(refused, err.Error())
+			continue
 		}
 		own := c.ownName(n.Name)
-		_, known := accepted[own]
-		switch {
-		case err != nil:
-			refused = cmp.Or(refused, err.Error())
-		case own == n.Name && own != c.self, own != c.self && !known:
+		if own == c.self {
+			continue
+		}
+		if _, known := accepted[own]; !known || own == n.Name { // an entry with the real name replaces one with an alias
 			accepted[own] = n
 		}
 	}
-	if reason := cmp.Or(refused, set.Warning); reason != s.Refused {
-		s.Refused = reason
-		d := events.Decision{Time: now, Kind: KindRefused, Source: s.Name, Reason: reason}
-		if reason != "" {
-			c.record(nil, d)
-		}
-		if refused != "" {
-			c.log(logEntry{level: slog.LevelWarn, message: "ignoring invalid nodes from discovery", about: d})
-		}
-	}
 	s.warning = set.Warning
+	c.setRefused(s, refused, now)
 	return accepted
+}
+
+// setRefused updates s.Refused from the reason why nodes were refused, which may be empty, or else from s.warning.
+func (c *core) setRefused(s *source, refused string, now time.Time) {
+	reason := cmp.Or(refused, s.warning)
+	if reason == s.Refused {
+		return
+	}
+	s.Refused = reason
+	d := events.Decision{Time: now, Kind: KindRefused, Source: s.Name, Reason: reason}
+	if reason != "" {
+		c.record(nil, d)
+	}
+	if refused != "" {
+		c.log(logEntry{level: slog.LevelWarn, message: "ignoring invalid nodes from discovery", about: d})
+	}
 }
 
 // errEmptied is the error of a source that no longer lists any nodes. That may be correct, but more often the
@@ -190,13 +203,33 @@ func (c *core) confirmWhenDue(s *source, now time.Time, o *actions) {
 func (c *core) apply(s *source, nodes map[string]strategy.Node, err error, now time.Time) {
 	problem := err
 	if err == nil {
-		s.emptied = len(nodes) == 0 && (s.emptied || s.Nodes > 0) && s.Name != meshName
-	}
-	if problem == nil && s.emptied && s.failing { // an empty result doesn't count as a recovery
-		problem = errEmptied
+		s.emptied = len(nodes) == 0 && s.hasListedNodes()
+		if s.emptied && s.failing { // an empty result doesn't count as a recovery
+			problem = errEmptied
+		}
 	}
 	c.setError(s, problem, now)
-	before := make(map[string]bool)
+	kept := c.updateWants(s, nodes, err == nil, now)
+	s.Nodes = len(kept)
+	for _, name := range slices.Sorted(maps.Keys(nodes)) {
+		if !kept[name] && s.Nodes < c.maxNodes { // nodes kept from earlier results count toward the limit
+			s.Nodes++
+			c.add(s, name, nodes[name], now)
+		}
+	}
+}
+
+// hasListedNodes reports whether s, unless it is the mesh, has listed nodes in an earlier result.
+func (s *source) hasListedNodes() bool {
+	if s.Name == meshName {
+		return false
+	}
+	return s.Nodes > 0 || s.emptied
+}
+
+// updateWants updates or drops the nodes that s has listed so far, and returns the names of those that it still lists.
+func (c *core) updateWants(s *source, nodes map[string]strategy.Node, isComplete bool, now time.Time) map[string]bool {
+	kept := make(map[string]bool)
 	for _, name := range slices.Sorted(maps.Keys(c.targets)) {
 		t := c.targets[name]
 		i := slices.IndexFunc(t.wants, func(w Want) bool { return w.Source == s.Name })
@@ -207,28 +240,23 @@ func (c *core) apply(s *source, nodes map[string]strategy.Node, err error, now t
 		switch {
 		case isListed:
 			t.wants[i] = wantOf(s, name, n)
-		case err != nil:
-			t.wants[i].Missing = true
-		default:
+			kept[name] = true
+		case isComplete:
 			c.drop(t, i, now)
-			continue
-		}
-		before[name] = true
-	}
-	s.Nodes = len(before)
-	for _, name := range slices.Sorted(maps.Keys(nodes)) {
-		if !before[name] && s.Nodes < c.maxNodes { // nodes kept from earlier results count toward the limit
-			s.Nodes++
-			c.add(s, name, nodes[name], now)
+		default:
+			t.wants[i].Missing = true
+			kept[name] = true
 		}
 	}
+	return kept
 }
 
 // drop removes t.wants[i].
 func (c *core) drop(t *target, i int, now time.Time) {
-	source, configured := t.wants[i].Source, t.configured()
+	source := t.wants[i].Source
+	wasConfigured := t.configured()
 	t.wants = slices.Delete(t.wants, i, i+1)
-	if configured && !t.configured() {
+	if wasConfigured && !t.configured() {
 		t.unwantedSince = now
 	}
 	c.record(t, events.Decision{Time: now, Kind: KindUnwanted, Source: source})
@@ -240,8 +268,11 @@ func (c *core) add(s *source, name string, n strategy.Node, now time.Time) {
 	t.wants = append(t.wants, wantOf(s, name, n))
 	t.sortWants()
 	if s.Name != meshName {
-		t.unwantedSince, t.kept = time.Time{}, ""
-		t.named = t.named || !strings.HasPrefix(n.Origin, "epmd of ")
+		t.unwantedSince = time.Time{}
+		t.kept = ""
+		if !strings.HasPrefix(n.Origin, "epmd of ") {
+			t.named = true
+		}
 	}
 	c.record(t, events.Decision{Time: now, Kind: KindWanted, Source: s.Name, Reason: n.Origin})
 }

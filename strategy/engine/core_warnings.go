@@ -52,7 +52,9 @@ func (u *outage) needsWarning(mistake error, grace time.Duration, now time.Time,
 		u.since = now
 	}
 	due := u.since.Add(grace)
-	u.overdue = u.overdue || mistake != nil || !due.After(now)
+	if mistake != nil || !due.After(now) {
+		u.overdue = true
+	}
 	switch {
 	case mistake != nil && mistake != u.mistake:
 		u.mistake = mistake
@@ -62,16 +64,21 @@ func (u *outage) needsWarning(mistake error, grace time.Duration, now time.Time,
 		o.wakeAt(due)
 		return false
 	}
-	u.warned, u.announced = true, true
+	u.warned = true
+	u.announced = true
 	return true
 }
 
 // ignore stops the grace period, because the failures don't matter for now.
-func (u *outage) ignore() { u.since, u.overdue = time.Time{}, false }
+func (u *outage) ignore() {
+	u.since = time.Time{}
+	u.overdue = false
+}
 
 // outages returns the names of the nodes and the sources whose outages are overdue.
 func (c *core) outages() (nodes, sources map[string]bool) {
-	nodes, sources = map[string]bool{}, map[string]bool{}
+	nodes = make(map[string]bool)
+	sources = make(map[string]bool)
 	for name, t := range c.targets {
 		if t.outage.overdue {
 			nodes[name] = true
@@ -115,7 +122,8 @@ func (c *core) timedOut(name string, now time.Time) {
 	c.wentDown(name, now)
 	switch {
 	case !t.hidden || t.named || t.via == ViaApplication:
-		t.outage.warned, t.outage.overdue = true, true
+		t.outage.warned = true
+		t.outage.overdue = true
 		c.log(logEntry{level: slog.LevelWarn, message: "node stopped responding", about: events.Decision{Node: name}, attrs: []slog.Attr{
 			slog.String("reason", string(dist.ReasonTickTimeout)),
 			slog.String("hint", "check whether the node hangs, the network is down, or the node has a longer net_ticktime"),
@@ -140,7 +148,8 @@ func (c *core) checkNode(t *target, meshGrace time.Duration, now time.Time, o *a
 	if t.wants[i].Source == meshName {
 		grace = meshGrace
 	}
-	about, mistake := events.Decision{Node: t.name}, t.mistake()
+	about := events.Decision{Node: t.name}
+	mistake := t.mistake()
 	switch {
 	case t.outage.needsWarning(mistake, grace, now, o):
 		c.log(logEntry{level: slog.LevelWarn, message: "can't connect to node", about: about, err: t.lastErr, mistake: mistake})
@@ -177,35 +186,28 @@ func (c *core) checkSource(s *source, now time.Time, o *actions) {
 	if s.isPending() {
 		return
 	}
-	about := events.Decision{Source: s.Name}
-	err, message := s.err, "discovery failed; keeping the previous nodes"
-	if err == nil && s.warning != "" {
-		err, message = errors.New(s.warning), "check the settings of the strategy"
-	}
-	if err == nil {
-		if s.outage.warned {
-			c.log(logEntry{level: slog.LevelInfo, message: "discovery recovered", about: about})
-		}
-		s.outage, s.hasWorked = outage{}, s.hasWorked || s.Nodes > 0
+	if s.err == nil && s.warning == "" {
+		c.endOutage(s)
 		return
 	}
 	var mistake error
 	grace := restartTime
 	switch {
-	case s.suspect != nil, s.err == errEmptied, s.err == nil && s.Nodes == 0, every(s.err, isNoSuchName):
-		// The source lists fewer nodes than before, or none. This needs no warning if the missing nodes have really left.
-		if s.hasWorked && !c.hasUnlistedMember() {
+	case s.listsTooFew():
+		if s.hasWorked && !c.hasUnlistedMember() { // the missing nodes have really left
 			s.outage.ignore()
 			return
 		}
 	case every(s.err, c.isHostOfFailingNode): // checkNode already warns about the nodes on these hosts
 		s.outage.ignore()
 		return
-	case every(s.err, func(err error) bool { return c.isHostOfFailingNode(err) || c.isSilentHostOfConnectedNode(err) }):
+	case every(s.err, c.mayBeLostHost):
 		grace += tickTime // if the whole host is gone, its nodes are about to time out
-	case s.err != nil && !s.hasAnswered && !every(s.err, isTemporary):
+	case s.seemsMisconfigured():
 		mistake = errSettings
 	}
+	about := events.Decision{Source: s.Name}
+	message, err := s.problem()
 	switch {
 	case s.outage.needsWarning(mistake, grace, now, o):
 		c.log(logEntry{level: slog.LevelWarn, message: message, about: about, err: err})
@@ -213,6 +215,46 @@ func (c *core) checkSource(s *source, now time.Time, o *actions) {
 		s.outage.announced = true
 		c.log(logEntry{level: slog.LevelInfo, message: "waiting for discovery", about: about, err: err})
 	}
+}
+
+// endOutage is called while s works.
+func (c *core) endOutage(s *source) {
+	if s.outage.warned {
+		c.log(logEntry{level: slog.LevelInfo, message: "discovery recovered", about: events.Decision{Source: s.Name}})
+	}
+	s.outage = outage{}
+	if s.Nodes > 0 {
+		s.hasWorked = true
+	}
+}
+
+// problem returns the log message and the cause for a source that has an error or a warning.
+func (s *source) problem() (message string, err error) {
+	if s.err != nil {
+		return "discovery failed; keeping the previous nodes", s.err
+	}
+	return "check the settings of the strategy", errors.New(s.warning)
+}
+
+// listsTooFew reports whether the problem of s is that it lists far fewer nodes than before, or none.
+func (s *source) listsTooFew() bool {
+	if s.suspect != nil {
+		return true
+	}
+	if s.err == nil {
+		return s.Nodes == 0
+	}
+	return s.err == errEmptied || every(s.err, isNoSuchName)
+}
+
+// seemsMisconfigured reports whether s has never worked, and fails in a way that no restart explains.
+func (s *source) seemsMisconfigured() bool {
+	return s.err != nil && !s.hasAnswered && !every(s.err, isTemporary)
+}
+
+// mayBeLostHost reports whether err comes from a host whose nodes are unreachable, or soon will be.
+func (c *core) mayBeLostHost(err error) bool {
+	return c.isHostOfFailingNode(err) || c.isSilentHostOfConnectedNode(err)
 }
 
 func (c *core) checkMembers(now time.Time, o *actions) {
@@ -233,8 +275,11 @@ func (c *core) checkMembers(now time.Time, o *actions) {
 func (c *core) hasUnlistedMember() bool {
 	lists := func(w Want) bool { return w.Source != meshName && !w.Missing }
 	for _, t := range c.targets {
-		wasListed := t.configured() || !t.unwantedSince.IsZero()
-		if t.up && !t.hidden && wasListed && !slices.ContainsFunc(t.wants, lists) {
+		if !t.up || t.hidden {
+			continue
+		}
+		wasListed := t.configured() || t.isDropped()
+		if wasListed && !slices.ContainsFunc(t.wants, lists) {
 			return true
 		}
 	}
@@ -249,18 +294,28 @@ func (c *core) isHostOfFailingNode(err error) bool {
 	}
 	host, _, _ := net.SplitHostPort(e.Addr)
 	for _, t := range c.targets {
-		isFailing := !t.outage.since.IsZero() || t.outage.warned && t.configured()
-		if isFailing && hostOf(t.name) == host {
+		if t.isFailing() && hostOf(t.name) == host {
 			return true
 		}
 	}
 	return false
 }
 
+// isFailing reports whether t is in an outage, including one that began with a timeout and has had no failed dial yet.
+func (t *target) isFailing() bool {
+	if !t.outage.since.IsZero() {
+		return true
+	}
+	return t.outage.warned && t.configured()
+}
+
 // isSilentHostOfConnectedNode reports whether err means that a host didn't respond, although a node on it is connected.
 func (c *core) isSilentHostOfConnectedNode(err error) bool {
 	e, ok := errors.AsType[*epmd.Error](err)
-	if !ok || e.Reason != epmd.ReasonTimeout && e.Reason != epmd.ReasonUnreachable {
+	if !ok {
+		return false
+	}
+	if e.Reason != epmd.ReasonTimeout && e.Reason != epmd.ReasonUnreachable {
 		return false
 	}
 	host, _, _ := net.SplitHostPort(e.Addr)
@@ -279,8 +334,11 @@ func isTemporary(err error) bool {
 	if e, ok := errors.AsType[*epmd.Error](err); ok {
 		return e.Reason != epmd.ReasonProtocol
 	}
+	if errors.Is(err, strategy.ErrPending) {
+		return true
+	}
 	var e interface{ Temporary() bool }
-	return errors.As(err, &e) && e.Temporary() || errors.Is(err, strategy.ErrPending)
+	return errors.As(err, &e) && e.Temporary()
 }
 
 // every reports whether f is true for err or, if err joins several errors, for each of them. It returns false for nil.
@@ -297,7 +355,10 @@ func (c *core) checkPairs(now time.Time, o *actions) {
 	c.apart = slices.DeleteFunc(c.apart, func(d events.Decision) bool {
 		hasLeft := func(name string) bool {
 			t := c.targets[name]
-			return t != nil && (!t.up || t.since.After(d.Time))
+			if t == nil {
+				return false
+			}
+			return !t.up || t.since.After(d.Time)
 		}
 		if hasLeft(d.Node) || hasLeft(d.Peer) {
 			return true

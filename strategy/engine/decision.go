@@ -49,22 +49,24 @@ type logEntry struct {
 // entryOf returns the log entry for a decision. Failures get level Debug, because core.checkFailures decides whether
 // to log them at a higher level.
 func entryOf(d events.Decision) logEntry {
-	level, message := slog.LevelDebug, "discovery: "+d.Kind
+	entry := func(level slog.Level, message string) logEntry {
+		return logEntry{level: level, message: message, about: d}
+	}
 	switch d.Kind {
 	case KindRenamed:
-		level, message = slog.LevelInfo, "node is listed under another name; using its own"
+		return entry(slog.LevelInfo, "node is listed under another name; using its own")
 	case KindKept:
-		level, message = slog.LevelInfo, "node is no longer listed; staying connected"
+		return entry(slog.LevelInfo, "node is no longer listed; staying connected")
 	case KindPruned:
-		level, message = slog.LevelInfo, "pruned a node that is no longer listed"
+		return entry(slog.LevelInfo, "pruned a node that is no longer listed")
 	case KindJoined:
-		level, message = slog.LevelInfo, "connected Erlang nodes to each other"
+		return entry(slog.LevelInfo, "connected Erlang nodes to each other")
 	case KindDisturbed:
-		level, message = slog.LevelWarn, "another clustering tool is causing healthy nodes to disconnect"
+		return entry(slog.LevelWarn, "another clustering tool is causing healthy nodes to disconnect")
 	case KindDoubled:
-		level, message = slog.LevelWarn, "two Erlang nodes have the same name"
+		return entry(slog.LevelWarn, "two Erlang nodes have the same name")
 	}
-	return logEntry{level: level, message: message, about: d}
+	return entry(slog.LevelDebug, "discovery: "+d.Kind)
 }
 
 const (

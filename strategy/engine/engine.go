@@ -40,6 +40,7 @@ import (
 
 	"gonode/dist/handshake"
 	"gonode/strategy"
+	"gonode/strategy/form"
 )
 
 // An Engine connects to the nodes that its sources list, and keeps reconnecting for as long as they are
@@ -156,34 +157,41 @@ func (e *Engine) tick(ctx context.Context) (changed <-chan struct{}, timer <-cha
 	e.notify()
 	changed = e.changed
 	e.mu.Unlock()
+	// These goroutines exit when ctx is done.
 	for _, name := range actions.dial {
-		e.tasks.Go(func() { // exits when ctx is done
-			dialCtx, cancel := context.WithTimeout(ctx, dialTimeout)
-			defer cancel()
-			err := e.cfg.Connect(dialCtx, name)
-			if ctx.Err() == nil { // an error during shutdown says nothing about the node
-				e.change(func(now time.Time) { e.core.dialed(name, err, now) })
-			}
-		})
+		e.tasks.Go(func() { e.dial(ctx, name) })
 	}
 	for _, name := range actions.disconnect {
-		e.tasks.Go(func() { // exits when ctx is done
-			ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-			defer cancel()
-			closed := e.cfg.Disconnect(ctx, name)
-			e.change(func(now time.Time) { e.core.disconnected(name, closed, now) })
-		})
+		e.tasks.Go(func() { e.disconnect(ctx, name) })
 	}
 	for _, request := range requests {
-		e.tasks.Go(func() { // exits when ctx is done
-			answer, err := e.cfg.Ask(ctx, request)
-			e.change(func(now time.Time) { e.formation.rules.Done(request, answer, err, now) })
-		})
+		e.tasks.Go(func() { e.ask(ctx, request) })
 	}
 	if !actions.wake.IsZero() {
 		timer = time.After(actions.wake.Sub(now))
 	}
 	return changed, timer
+}
+
+func (e *Engine) dial(ctx context.Context, name string) {
+	dialCtx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	err := e.cfg.Connect(dialCtx, name)
+	if ctx.Err() == nil { // an error during shutdown says nothing about the node
+		e.change(func(now time.Time) { e.core.dialed(name, err, now) })
+	}
+}
+
+func (e *Engine) disconnect(ctx context.Context, name string) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	closed := e.cfg.Disconnect(ctx, name)
+	e.change(func(now time.Time) { e.core.disconnected(name, closed, now) })
+}
+
+func (e *Engine) ask(ctx context.Context, request form.Request) {
+	answer, err := e.cfg.Ask(ctx, request)
+	e.change(func(now time.Time) { e.formation.rules.Done(request, answer, err, now) })
 }
 
 // publish logs decisions and passes them to the observer until ctx is done. It runs in its own goroutine, so that a
@@ -192,8 +200,8 @@ func (e *Engine) publish(ctx context.Context) {
 	log := newDecisionLog(e.cfg.Logger)
 	for ctx.Err() == nil {
 		e.mu.Lock()
-		decisions, entries, changed := e.core.decisions, e.core.entries, e.changed
-		e.core.decisions, e.core.entries = nil, nil
+		decisions, entries := e.core.drain()
+		changed := e.changed
 		e.mu.Unlock()
 		for _, d := range decisions {
 			log.write(ctx, entryOf(d))
@@ -202,7 +210,7 @@ func (e *Engine) publish(ctx context.Context) {
 			}
 		}
 		for _, entry := range entries {
-			if entry.mistake != nil && e.cfg.Repeats != nil && e.cfg.Repeats(entry.about.Node, entry.mistake) {
+			if e.repeatsMistake(entry) {
 				entry.level = slog.LevelDebug
 			}
 			log.write(ctx, entry)
@@ -212,6 +220,14 @@ func (e *Engine) publish(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// repeatsMistake reports whether the engine's caller has already warned about the mistake in an entry.
+func (e *Engine) repeatsMistake(entry logEntry) bool {
+	if entry.mistake == nil || e.cfg.Repeats == nil {
+		return false
+	}
+	return e.cfg.Repeats(entry.about.Node, entry.mistake)
 }
 
 // WaitMembers waits until count other visible nodes are connected, regardless of who opened the connections.
@@ -335,7 +351,8 @@ func (e *Engine) Explain(name string) Explanation {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	x := e.core.explain(name, time.Now())
-	x.Sources, x.Apart = e.sourceStatus(), e.formation.rules.Apart(name)
+	x.Sources = e.sourceStatus()
+	x.Apart = e.formation.rules.Apart(name)
 	for _, s := range x.Sources {
 		if s.Form != nil && s.Form.Partition.Has(name) {
 			x.Partition = s.Form.Partition

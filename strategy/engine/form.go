@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"gonode/events"
 	"gonode/strategy"
 	"gonode/strategy/form"
 )
@@ -26,7 +27,10 @@ func newFormation() formation { return formation{rules: form.New(rand.Float64)} 
 // form returns the requests to send to Erlang nodes next. The caller must hold the lock.
 func (e *Engine) form(now time.Time, o *actions) []form.Request {
 	f := &e.formation
-	if e.cfg.Ask == nil || len(f.sources) == 0 && !f.used {
+	if e.cfg.Ask == nil {
+		return nil
+	}
+	if len(f.sources) == 0 && !f.used {
 		return nil
 	}
 	f.used = len(f.sources) > 0
@@ -42,15 +46,20 @@ func (e *Engine) form(now time.Time, o *actions) []form.Request {
 		o.wakeAt(next.Wake)
 	}
 	for _, d := range f.rules.Decisions() {
-		if t := e.core.targets[d.Peer]; t != nil {
-			t.remember(d)
-		}
-		e.core.record(e.core.targets[d.Node], d)
-		if d.Kind == KindApart {
-			e.core.apart = append(e.core.apart, d)
-		}
+		e.core.recordForming(d)
 	}
 	return next.Requests
+}
+
+// recordForming records a decision of the rules, in the history of both nodes that it is about.
+func (c *core) recordForming(d events.Decision) {
+	if t := c.targets[d.Peer]; t != nil {
+		t.remember(d)
+	}
+	c.record(c.targets[d.Node], d)
+	if d.Kind == KindApart {
+		c.apart = append(c.apart, d)
+	}
 }
 
 // member converts t to a form.Member. If several sources with Form set list the node, it belongs only to the first source's
@@ -60,10 +69,7 @@ func (f *formation) member(t *target) form.Member {
 	if t.up {
 		m.Up = t.since
 	}
-	names := func(s strategy.Source) bool {
-		return slices.ContainsFunc(t.wants, func(w Want) bool { return w.Source == s.Name })
-	}
-	i := slices.IndexFunc(f.sources, names)
+	i := slices.IndexFunc(f.sources, func(s strategy.Source) bool { return t.isListedBy(s.Name) })
 	if i < 0 && !t.configured() { // an unlisted node stays in its cluster while it is up, in case the source is wrong
 		i = slices.IndexFunc(f.sources, func(s strategy.Source) bool { return s.Name == t.cluster })
 	}
@@ -73,7 +79,8 @@ func (f *formation) member(t *target) form.Member {
 		return m
 	}
 	t.cluster = f.sources[i].Name
-	m.Topology, m.Excluded = t.cluster, matches(f.sources[i].Exclude, t.name)
+	m.Topology = t.cluster
+	m.Excluded = matches(f.sources[i].Exclude, t.name)
 	return m
 }
 

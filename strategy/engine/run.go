@@ -31,8 +31,10 @@ func (e *Engine) Reconfigure(sources []strategy.Source, prune Prune, minMembers 
 	if e.ended {
 		return ErrEnded
 	}
-	e.core.prune, e.core.minMembers = prune, minMembers
-	e.formation.sources, e.core.forming = nil, make(map[string]bool)
+	e.core.prune = prune
+	e.core.minMembers = minMembers
+	e.core.forming = make(map[string]bool)
+	e.formation.sources = nil
 	before := e.runners
 	e.runners = make(map[string]*runner)
 	for _, s := range withUniqueNames(sources, e.cfg.Mesh) {
@@ -128,7 +130,8 @@ func (e *Engine) runOnce(ctx context.Context, s strategy.Source) (answered bool,
 	go func() { // exits when the strategy returns, or soon after ctx is done
 		done <- safe.Run(ctx, func() error { return s.Strategy.Run(ctx, out) })
 	}()
-	for sets := out; ; {
+	sets := out
+	for {
 		select {
 		case set, isOpen := <-sets:
 			if !isOpen { // the strategy closed the channel; keep its last result
@@ -136,7 +139,8 @@ func (e *Engine) runOnce(ctx context.Context, s strategy.Source) (answered bool,
 				continue
 			}
 			answered = true
-			if set.Partial = safe.Error(set.Partial); safe.HasFailed(set.Partial) {
+			set.Partial = safe.Error(set.Partial)
+			if safe.HasFailed(set.Partial) {
 				safe.Log(e.cfg.Logger, "an error of strategy "+s.Name, set.Partial)
 			}
 			e.changeSource(ctx, func(now time.Time) { e.core.answered(s.Name, set, now) })

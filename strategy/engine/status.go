@@ -114,7 +114,7 @@ func (e Explanation) String() string {
 		b.WriteString("  " + text + "\n")
 	}
 	for _, w := range e.Wants {
-		listed, missing := "", ""
+		var listed, missing string
 		if w.Listed != "" {
 			listed = "as " + w.Listed
 		}
@@ -165,11 +165,21 @@ func (c *core) statusOf(t *target, now time.Time) Status {
 		s.Error = t.lastErr.Error()
 	}
 	s.State, s.Because = c.describe(t, now)
-	isWaiting := s.State == StateWaiting || s.State == StateAbsent || s.State == StateLeaving && t.mayDial()
-	if isWaiting && !t.dialing {
+	if t.awaitsDial(s.State) {
 		s.NextTry = c.dialAt(t).UTC()
 	}
 	return s
+}
+
+// awaitsDial reports whether t, which is in the given state, has a dial scheduled.
+func (t *target) awaitsDial(state State) bool {
+	switch state {
+	case StateWaiting, StateAbsent:
+		return !t.dialing
+	case StateLeaving:
+		return t.mayDial()
+	}
+	return false
 }
 
 // describe returns the state of t and explains it.
@@ -223,24 +233,30 @@ func (c *core) sourceStatus() []SourceStatus {
 }
 
 func (c *core) explain(name string, now time.Time) Explanation {
-	e := Explanation{Status: Status{Node: name}, Sources: c.sourceStatus(), History: []events.Decision{}}
-	e.Skipped = c.skipsOf(name)
+	e := Explanation{Sources: c.sourceStatus(), Skipped: c.skipsOf(name), History: []events.Decision{}}
 	if t := c.targets[name]; t != nil {
-		e.Status, e.History = c.statusOf(t, now), slices.Clone(t.history)
+		e.Status = c.statusOf(t, now)
+		e.History = slices.Clone(t.history)
 		return e
 	}
-	e.Because = "no strategy finds it"
-	if err := strategy.CheckName(name); err != nil {
+	e.Node = name
+	err := strategy.CheckName(name)
+	switch {
+	case err != nil:
 		e.Because = err.Error()
-	} else if name == c.self {
+	case name == c.self:
 		e.Because = "it is this node"
-	} else if len(e.Skipped) > 0 {
+	case len(e.Skipped) > 0:
 		e.Because = "no strategy lists it"
-	} else if slices.ContainsFunc(e.Sources, func(s SourceStatus) bool { return s.Name != meshName && s.Error != "" }) {
-		e.Because += ", but some strategies are not responding"
+	case slices.ContainsFunc(e.Sources, SourceStatus.isFailingTopology):
+		e.Because = "no strategy finds it, but some strategies are not responding"
+	default:
+		e.Because = "no strategy finds it"
 	}
 	return e
 }
+
+func (s SourceStatus) isFailingTopology() bool { return s.Name != meshName && s.Error != "" }
 
 // address returns the first address that a source provides for the node, which may be given by its real or its listed name.
 func (c *core) address(name string) string {
@@ -270,17 +286,18 @@ const maxMissing = 8
 func (c *core) notReady(count int) error {
 	var missing []string
 	for _, s := range c.sourceStatus() {
-		if s.Name != meshName && s.Error != "" {
+		if s.isFailingTopology() {
 			missing = append(missing, fmt.Sprintf("topology %s (%s)", s.Name, s.Error))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.targets)) {
 		t := c.targets[name]
-		switch {
-		case t.up || !t.configured() || c.isAbsent(t):
-		case t.lastErr != nil:
+		if t.up || !t.configured() || c.isAbsent(t) {
+			continue
+		}
+		if t.lastErr != nil {
 			missing = append(missing, fmt.Sprintf("%s (%v)", name, t.lastErr))
-		default:
+		} else {
 			missing = append(missing, name)
 		}
 	}
