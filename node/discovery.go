@@ -115,11 +115,15 @@ func (n *Node) checkReplaced(ctx context.Context, name string, failed error) err
 // applies only to nodes that have never been connected. err is the result of dialing the node.
 func (n *Node) checkLoopbackName(name string, err error) error {
 	e, ok := errors.AsType[*epmd.Error](err)
-	if !ok || e.Reason != epmd.ReasonNotFound && e.Reason != epmd.ReasonNoServer || n.peers.LastIP(gen.Atom(name)) != "" {
+	if !ok || n.peers.LastIP(gen.Atom(name)) != "" {
+		return nil
+	}
+	if e.Reason != epmd.ReasonNotFound && e.Reason != epmd.ReasonNoServer {
 		return nil
 	}
 	alive, host, _ := strings.Cut(name, "@")
-	if host != "localhost" && !net.ParseIP(host).IsLoopback() || !isAnnounced(n.engine.Explain(name).Wants) {
+	isLoopback := host == "localhost" || net.ParseIP(host).IsLoopback()
+	if !isLoopback || !isAnnounced(n.engine.Explain(name).Wants) {
 		return nil
 	}
 	return &advisedError{
@@ -172,13 +176,21 @@ func (n *Node) connectUnlessAlias(ctx context.Context, name string) error {
 		}
 	}
 	_, err := n.peers.Connect(ctx, gen.Atom(name), false)
-	e, ok := errors.AsType[*handshake.Error](err)
-	if ok && e.Other == "" && (e.Step == "receive challenge" || e.Kind == handshake.ErrNok) {
+	if mayBeSecondConnection(err) {
 		if probed := n.probeName(ctx, name); errors.Is(probed, handshake.ErrName) {
 			return probed
 		}
 	}
 	return err
+}
+
+// mayBeSecondConnection reports whether a handshake failed as it does if the peer is already connected under another name.
+func mayBeSecondConnection(err error) bool {
+	e, ok := errors.AsType[*handshake.Error](err)
+	if !ok || e.Other != "" {
+		return false
+	}
+	return e.Step == "receive challenge" || e.Kind == handshake.ErrNok
 }
 
 // probeName returns an error if a listed node is unreachable or has a different name. Other problems are left for the real
@@ -370,7 +382,8 @@ func (m *mesh) Run(ctx context.Context, out chan<- strategy.Set) error {
 	})
 	ticker := time.NewTicker(m.node.cfg.MeshInterval)
 	defer ticker.Stop()
-	for turn := 0; ; {
+	turn := 0
+	for {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()

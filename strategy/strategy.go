@@ -75,12 +75,21 @@ func CheckBasename(basename string) error {
 	if strings.Contains(basename, "@") {
 		return fmt.Errorf("%.60q contains an @: use only the part of the node name before it", basename)
 	}
-	_, err := path.Match(basename, "")
-	plain := strings.NewReplacer("*", "", "?", "", "[", "", "]", "", "^", "").Replace(basename)
-	if err == nil && (IsPattern(basename) && plain == "" || CheckName(plain+"@h") == nil) {
-		return nil
+	if !isValidBasename(basename) {
+		return fmt.Errorf("%.60q is neither a basename (the part of a node name before the @) nor a pattern such as shop-*", basename)
 	}
-	return fmt.Errorf("%.60q is neither a basename (the part of a node name before the @) nor a pattern such as shop-*", basename)
+	return nil
+}
+
+func isValidBasename(basename string) bool {
+	if _, err := path.Match(basename, ""); err != nil {
+		return false
+	}
+	plain := strings.NewReplacer("*", "", "?", "", "[", "", "]", "", "^", "").Replace(basename)
+	if plain == "" {
+		return IsPattern(basename)
+	}
+	return CheckName(plain+"@h") == nil
 }
 
 // Nodes returns nodes with the given names and the same origin.
@@ -97,8 +106,14 @@ func Nodes(origin string, names ...string) []Node {
 // differ do not count as duplicates.
 func Merge(lists ...[]Node) []Node {
 	all := slices.Concat(lists...)
+	rank := func(n Node) int { // nodes with an address come first
+		if n.Address != "" {
+			return 0
+		}
+		return 1
+	}
 	slices.SortStableFunc(all, func(a, b Node) int {
-		return cmp.Or(cmp.Compare(a.Name, b.Name), -cmp.Compare(min(len(a.Address), 1), min(len(b.Address), 1)))
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(rank(a), rank(b)))
 	})
 	guess := func(n Node) string { // nodes with the same name but different Basename patterns aren't duplicates
 		if IsPattern(n.Basename) {

@@ -110,7 +110,8 @@ func (p plan) lookup(ctx context.Context, types []dnsmessage.Type) ([]dnsmessage
 // queryTypes queries all the types concurrently for a fully qualified name. It returns the records, and one error
 // per type.
 func (p plan) queryTypes(ctx context.Context, name string, types []dnsmessage.Type) ([]dnsmessage.ResourceBody, []error) {
-	answers, errs := make([][]dnsmessage.ResourceBody, len(types)), make([]error, len(types))
+	answers := make([][]dnsmessage.ResourceBody, len(types))
+	errs := make([]error, len(types))
 	var queries sync.WaitGroup
 	for i, t := range types {
 		queries.Go(func() { answers[i], errs[i] = p.query(ctx, name, t) })

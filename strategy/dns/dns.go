@@ -147,7 +147,8 @@ func (s *Strategy) Run(ctx context.Context, out chan<- strategy.Set) error {
 func (s *Strategy) ask(ctx context.Context) strategy.Set {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	nodes, errs := make([][]strategy.Node, len(s.Queries)), make([]error, len(s.Queries))
+	nodes := make([][]strategy.Node, len(s.Queries))
+	errs := make([]error, len(s.Queries))
 	var queries sync.WaitGroup
 	for i, q := range s.Queries {
 		queries.Go(func() { nodes[i], errs[i] = s.lookup(ctx, q) })
@@ -158,12 +159,12 @@ func (s *Strategy) ask(ctx context.Context) strategy.Set {
 
 // lookup returns the nodes for a query. If it also returns an error, the list may be incomplete.
 func (s *Strategy) lookup(ctx context.Context, q Query) (nodes []strategy.Node, err error) {
-	targets, err := client{server: s.Server}.targets(ctx, q)
+	c := client{server: s.Server}
+	targets, err := c.targets(ctx, q)
 	if len(targets) == 0 && s.fallback != "" {
-		var failed error
 		q.Name = s.fallback
-		if targets, failed = (client{server: s.Server}).targets(ctx, q); len(targets) > 0 {
-			err = failed
+		if found, failed := c.targets(ctx, q); len(found) > 0 {
+			targets, err = found, failed
 		}
 	}
 	if s.oneFamily && q.Type == TypeAddress {
@@ -183,7 +184,8 @@ func (s *Strategy) lookup(ctx context.Context, q Query) (nodes []strategy.Node, 
 func (s *Strategy) preferred(targets []target) []target {
 	_, host, _ := strings.Cut(s.Self, "@")
 	own, err := netip.ParseAddr(host)
-	isOther := func(t target) bool { return strings.Contains(t.host, ":") != (err == nil && own.Is6()) }
+	wantsIPv6 := err == nil && own.Is6()
+	isOther := func(t target) bool { return strings.Contains(t.host, ":") != wantsIPv6 }
 	if same := slices.DeleteFunc(slices.Clone(targets), isOther); len(same) > 0 {
 		return same
 	}
@@ -305,7 +307,11 @@ func nameProblem(name string) string {
 
 // notInHost reports whether r is invalid in a host or service name.
 func notInHost(r rune) bool {
-	return r != '-' && r != '_' && (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z')
+	switch {
+	case 'a' <= r && r <= 'z', 'A' <= r && r <= 'Z', '0' <= r && r <= '9':
+		return false
+	}
+	return r != '-' && r != '_'
 }
 
 // target is the host and port from a DNS record. Only SRV records have a port.
@@ -336,7 +342,8 @@ func (c client) targets(ctx context.Context, q Query) (targets []target, err err
 		case q.ByAddress:
 			t.host = host
 			found, failed := c.addresses(ctx, t, recordTypes[TypeAddress]...)
-			targets, err = append(targets, found...), errors.Join(err, failed)
+			targets = append(targets, found...)
+			err = errors.Join(err, failed)
 		default:
 			targets = append(targets, t)
 		}

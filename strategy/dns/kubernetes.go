@@ -70,11 +70,16 @@ func (k Kubernetes) DNS() (*Strategy, error) {
 		return &Strategy{preset: preset, oneFamily: true, Basename: k.Basename, Queries: []Query{asWritten}}, nil
 	}
 	s, err := k.strategy(preset, Query{Type: k.Type})
-	if err == nil && isPlainName && k.read(namespaceFile) == "" && k.searchDomain() == "" {
+	if err != nil {
+		return nil, err
+	}
+	if isPlainName && !k.isInPod() {
 		s.fallback = asWritten.Name
 	}
-	return s, err
+	return s, nil
 }
+
+func (k Kubernetes) isInPod() bool { return k.read(namespaceFile) != "" || k.searchDomain() != "" }
 
 // SRV returns the kubernetes-dns-srv strategy, for nodes that are named after their pod's host name, as in a
 // StatefulSet: basename@app-0.service.namespace.svc.cluster.local. Set the strategy's other fields, such as
@@ -107,16 +112,25 @@ func (k Kubernetes) split() Kubernetes {
 	}
 	full := k
 	full.Service = parts[0]
-	for i, field := range map[int]*string{1: &full.Namespace, 3: &full.ClusterDomain} {
-		if i >= len(parts) {
-			continue
-		}
-		if own := strings.TrimSuffix(*field, "."); own != "" && own != parts[i] {
+	if len(parts) > 1 {
+		if conflicts(k.Namespace, parts[1]) {
 			return k
 		}
-		*field = parts[i]
+		full.Namespace = parts[1]
+	}
+	if len(parts) > 3 {
+		if conflicts(k.ClusterDomain, parts[3]) {
+			return k
+		}
+		full.ClusterDomain = parts[3]
 	}
 	return full
+}
+
+// conflicts reports whether a setting is present, and differs from a part of the service's name.
+func conflicts(setting, part string) bool {
+	setting = strings.TrimSuffix(setting, ".")
+	return setting != "" && setting != part
 }
 
 func (k Kubernetes) namespace() string {

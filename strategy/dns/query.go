@@ -140,7 +140,7 @@ func (e *noRecordsError) describe(types []dnsmessage.Type) string {
 
 // parse returns the records of the requested type from a response, ignoring the sections after the answers. A name that
 // exists but has no such records yields a *noRecordsError. A name that doesn't exist yields no error.
-func (q question) parse(id uint16, message []byte) (found []dnsmessage.ResourceBody, err error) {
+func (q question) parse(id uint16, message []byte) ([]dnsmessage.ResourceBody, error) {
 	var p dnsmessage.Parser
 	header, err := p.Start(message)
 	if err != nil || !header.Response || header.ID != id {
@@ -163,7 +163,16 @@ func (q question) parse(id uint16, message []byte) (found []dnsmessage.ResourceB
 		return nil, err
 	}
 	records, err := p.AllAnswers()
+	if err != nil {
+		return nil, err
+	}
 	exists := header.RCode == dnsmessage.RCodeSuccess // for a CNAME, RCode describes the target name (RFC 6604)
+	return q.pick(records, exists)
+}
+
+// pick returns the records of the requested type from the answers of a response. See parse for the error.
+func (q question) pick(records []dnsmessage.Resource, exists bool) ([]dnsmessage.ResourceBody, error) {
+	var found []dnsmessage.ResourceBody
 	target := ""
 	for _, record := range records {
 		if alias, ok := record.Body.(*dnsmessage.CNAMEResource); ok {
@@ -173,8 +182,11 @@ func (q question) parse(id uint16, message []byte) (found []dnsmessage.ResourceB
 			found = append(found, record.Body)
 		}
 	}
-	if err == nil && len(found) == 0 && (exists || target != "") {
-		err = &noRecordsError{target}
+	if len(found) > 0 {
+		return found, nil
 	}
-	return found, err
+	if exists || target != "" {
+		return nil, &noRecordsError{target}
+	}
+	return nil, nil
 }

@@ -93,8 +93,10 @@ func (s *Strategy) Check() error {
 			add(fmt.Sprintf("Hosts[%d]", i), fmt.Sprintf("%.60q: %v", h, err))
 		}
 	}
-	if err := strategy.CheckName(s.Self); err != nil && (s.Local || s.Self != "") {
-		add("Self", "want the name of the local node: "+err.Error())
+	if s.Local || s.Self != "" {
+		if err := strategy.CheckName(s.Self); err != nil {
+			add("Self", "want the name of the local node: "+err.Error())
+		}
 	}
 	return errors.Join(errs...)
 }
@@ -118,7 +120,8 @@ func (s *Strategy) Run(ctx context.Context, out chan<- strategy.Set) error {
 	r.readHosts(ctx)
 	ticker := time.NewTicker(r.hosts.Interval)
 	defer ticker.Stop()
-	for send := len(r.nodes) > 0 || len(r.hosts.All()) == 0; ; {
+	send := len(r.nodes) > 0 || len(r.hosts.All()) == 0 // otherwise, the first set waits for a host to respond
+	for {
 		if send {
 			if err := strategy.Send(ctx, out, r.set()); err != nil {
 				return err

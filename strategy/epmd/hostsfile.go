@@ -90,21 +90,17 @@ func parseHosts(saved string) ([]string, error) {
 		return nil, err
 	}
 	var hosts []string
-	for rest := text[len(space.FindString(text)):]; rest != ""; rest = rest[len(space.FindString(rest)):] {
+	for rest := skipSpace(text); rest != ""; rest = skipSpace(rest) {
 		line := input.LineAt(text, len(text)-len(rest))
 		m := entry.FindStringSubmatch(rest)
-		if m == nil || strategy.CheckName("a@"+cmp.Or(m[1], m[2])) != nil {
-			text, _, _ := strings.Cut(rest, "\n")
-			want := "write it in single quotes, followed by a period"
-			if m != nil {
-				want = "write a name or an address, such as 'db1.example.org'"
-				if _, host, isNode := strings.Cut(cmp.Or(m[1], m[2]), "@"); isNode {
-					want = fmt.Sprintf("the file lists hosts, not nodes: write '%.60s'", host)
-				}
-			}
-			return nil, &input.LineError{Line: line, Problem: fmt.Sprintf("%.60q is not a host: %s", text, want)}
+		if m == nil {
+			return nil, notHostError(line, rest, "write it in single quotes, followed by a period")
 		}
-		if host := cmp.Or(m[1], m[2]); !slices.Contains(hosts, host) {
+		host := cmp.Or(m[1], m[2])
+		if strategy.CheckName("a@"+host) != nil {
+			return nil, notHostError(line, rest, hostRemedy(host))
+		}
+		if !slices.Contains(hosts, host) {
 			hosts = append(hosts, host)
 		}
 		if len(hosts) > maxHosts {
@@ -113,4 +109,20 @@ func parseHosts(saved string) ([]string, error) {
 		rest = rest[len(m[0]):]
 	}
 	return hosts, nil
+}
+
+func skipSpace(text string) string { return text[len(space.FindString(text)):] }
+
+// notHostError returns the error for the entry at the start of rest.
+func notHostError(line int, rest, remedy string) error {
+	text, _, _ := strings.Cut(rest, "\n")
+	return &input.LineError{Line: line, Problem: fmt.Sprintf("%.60q is not a host: %s", text, remedy)}
+}
+
+// hostRemedy says how to correct an atom that isn't a valid host.
+func hostRemedy(atom string) string {
+	if _, host, isNode := strings.Cut(atom, "@"); isNode {
+		return fmt.Sprintf("the file lists hosts, not nodes: write '%.60s'", host)
+	}
+	return "write a name or an address, such as 'db1.example.org'"
 }

@@ -84,31 +84,35 @@ func (g *Group) Start(ctx context.Context, h *Host) {
 	h.Err = strategy.ErrPending
 	g.hosts = append(g.hosts, h)
 	ctx, h.cancel = context.WithCancel(ctx)
-	g.asking.Go(func() {
-		ticker := time.NewTicker(g.Interval)
-		defer ticker.Stop()
-		for known := 0; ; {
-			nodes, err := g.ask(ctx, h.Addresses)
-			if err == nil && len(nodes) < known {
-				// The list is shorter than before. If epmd crashed while sending it, the truncated list would look
-				// complete, so query again to confirm.
-				nodes, err = g.ask(ctx, h.Addresses)
-			}
-			if err == nil {
-				known = len(nodes)
-			}
-			select {
-			case g.Answers <- Answer{h, nodes, err}:
-			case <-ctx.Done():
-				return
-			}
-			select {
-			case <-ticker.C:
-			case <-ctx.Done():
-				return
-			}
+	g.asking.Go(func() { g.poll(ctx, h) })
+}
+
+// poll sends the results for h to g.Answers until ctx is done.
+func (g *Group) poll(ctx context.Context, h *Host) {
+	ticker := time.NewTicker(g.Interval)
+	defer ticker.Stop()
+	known := 0
+	for {
+		nodes, err := g.ask(ctx, h.Addresses)
+		if err == nil && len(nodes) < known {
+			// The list is shorter than before. If epmd crashed while sending it, the truncated list would look
+			// complete, so query again to confirm.
+			nodes, err = g.ask(ctx, h.Addresses)
 		}
-	})
+		if err == nil {
+			known = len(nodes)
+		}
+		select {
+		case g.Answers <- Answer{h, nodes, err}:
+		case <-ctx.Done():
+			return
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // Remove removes the hosts that match the predicate, and stops polling them.
@@ -149,7 +153,9 @@ func (g *Group) Take(a Answer) bool {
 		nodes, err = h.update(a.nodes)
 	}
 	Report(g.Logger, h.Origin, before, err)
-	changed := before == strategy.ErrPending || (before == nil) != (err == nil) || !slices.Equal(nodes, h.Nodes)
+	isFirst := before == strategy.ErrPending
+	failureChanged := (before == nil) != (err == nil)
+	changed := isFirst || failureChanged || !slices.Equal(nodes, h.Nodes)
 	h.Nodes = nodes
 	h.Err = err
 	h.down = a.err != nil
@@ -160,7 +166,8 @@ func (g *Group) Take(a Answer) bool {
 // lists fewer nodes than before the failure, update keeps the previous nodes too and returns a restartedError.
 func (h *Host) update(found []epmd.Node) ([]strategy.Node, error) {
 	if h.down {
-		h.restarted, h.countBefore = time.Now(), len(h.Nodes)
+		h.restarted = time.Now()
+		h.countBefore = len(h.Nodes)
 	}
 	names := make([]string, 0, len(found))
 	h.others = nil

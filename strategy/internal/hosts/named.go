@@ -32,23 +32,25 @@ func (s *Named) Run(ctx context.Context, out chan<- strategy.Set) error {
 	g := Group{
 		Client: s.Client, Interval: s.Interval, Logger: slog.New(slog.DiscardHandler), Answers: make(chan Answer),
 	}
-	sets, ended := make(chan strategy.Set), make(chan error, 1)
+	sets := make(chan strategy.Set)
+	ended := make(chan error, 1)
 	go func() { ended <- s.Find(ctx, sets) }() // exits when ctx is done
 	defer g.Wait()
 	defer cancel()
 	var found strategy.Set
-	for send := false; ; {
+	for {
 		select {
 		case found = <-sets:
 			g.follow(ctx, found.Nodes)
-			send = true
 		case a := <-g.Answers:
-			send = g.Take(a)
+			if changed := g.Take(a); !changed {
+				continue
+			}
 		case err := <-ended:
 			return err
 		}
 		set := g.name(found)
-		if !send || set.Partial == strategy.ErrPending && len(set.Nodes) == 0 {
+		if set.Partial == strategy.ErrPending && len(set.Nodes) == 0 {
 			continue
 		}
 		if err := strategy.Send(ctx, out, set); err != nil {
@@ -94,48 +96,65 @@ func (g *Group) hostOf(n strategy.Node) *Host {
 // name returns the set with its guessed node names replaced by those from epmd. If a host doesn't respond, the names
 // from its last response are used.
 func (g *Group) name(found strategy.Set) strategy.Set {
-	var unreachable error
-	var unmatched []string
-	named := strategy.Set{Partial: found.Partial, Warning: found.Warning, Skipped: slices.Clone(found.Skipped)}
+	r := naming{Set: strategy.Set{Partial: found.Partial, Warning: found.Warning, Skipped: slices.Clone(found.Skipped)}}
 	for _, n := range found.Nodes {
-		alive, host, _ := strings.Cut(n.Name, "@")
-		h := g.hostOf(n)
-		if !isUnnamed(n) {
-			named.Nodes = append(named.Nodes, n)
-			continue
-		}
-		if h == nil {
-			named.Nodes = append(named.Nodes, n)
-			named.Warning = cmp.Or(named.Warning, tooManyHosts)
-			continue
-		}
-		named.Warning = cmp.Or(named.Warning, h.Warning())
-		named.Skipped = append(named.Skipped, h.skipped()...)
-		isLikely, _ := path.Match(n.Basename, alive)
-		named.Nodes = append(named.Nodes, h.Nodes...)
-		unmatched = append(unmatched, h.others...)
-		switch {
-		case h.Err == strategy.ErrPending:
-			named.Partial = h.Err // takes precedence over other errors
-		case h.Err == nil || len(h.Nodes) > 0:
-		case isLikely: // epmd is unreachable, but the guessed name matches the pattern, so use it
-			named.Nodes = append(named.Nodes, n)
-		default:
-			unreachable = cmp.Or(unreachable, fmt.Errorf("the names of the nodes on %s are unknown: %w", host, h.Err))
-			named.Skipped = append(named.Skipped, strategy.Skipped{Name: host, Reason: "epmd on that host is unreachable, so the names of its nodes are unknown"})
+		if isUnnamed(n) {
+			r.addHost(g.hostOf(n), n)
+		} else {
+			r.Nodes = append(r.Nodes, n)
 		}
 	}
-	named.Nodes = strategy.Merge(named.Nodes)
+	r.Nodes = strategy.Merge(r.Nodes)
+	r.explain()
+	return r.Set
+}
+
+// naming is the result of Group.name while it is being built.
+type naming struct {
+	strategy.Set
+	unreachable error    // about the first host whose node names are unknown
+	unmatched   []string // the names that don't match the basename
+}
+
+// addHost adds the nodes of h in place of a guess. h is nil if the host isn't polled.
+func (r *naming) addHost(h *Host, guess strategy.Node) {
+	if h == nil {
+		r.Nodes = append(r.Nodes, guess)
+		r.Warning = cmp.Or(r.Warning, tooManyHosts)
+		return
+	}
+	r.Nodes = append(r.Nodes, h.Nodes...)
+	r.Skipped = append(r.Skipped, h.skipped()...)
+	r.Warning = cmp.Or(r.Warning, h.Warning())
+	r.unmatched = append(r.unmatched, h.others...)
+	if h.Err == strategy.ErrPending {
+		r.Partial = h.Err // takes precedence over other errors
+		return
+	}
+	if h.Err == nil || len(h.Nodes) > 0 {
+		return
+	}
+	// epmd is unreachable, so use the guess if it matches the pattern.
+	alive, _, _ := strings.Cut(guess.Name, "@")
+	if matches, _ := path.Match(guess.Basename, alive); matches {
+		r.Nodes = append(r.Nodes, guess)
+		return
+	}
+	r.unreachable = cmp.Or(r.unreachable, fmt.Errorf("the names of the nodes on %s are unknown: %w", h.Name, h.Err))
+	const reason = "epmd on that host is unreachable, so the names of its nodes are unknown"
+	r.Skipped = append(r.Skipped, strategy.Skipped{Name: h.Name, Reason: reason})
+}
+
+// explain sets Partial or Warning if nodes are missing from the result.
+func (r *naming) explain() {
 	switch {
-	case unreachable != nil && len(named.Nodes) == 0:
-		named.Partial = cmp.Or(named.Partial, unreachable)
-	case unreachable != nil:
-		named.Warning = cmp.Or(named.Warning, unreachable.Error())
-	case len(named.Nodes) == 0 && len(unmatched) > 0:
-		slices.Sort(unmatched)
-		known := strings.Join(slices.Compact(unmatched), ", ")
-		warning := fmt.Sprintf("no node name matches basename; epmd lists %.200s", known)
-		named.Warning = cmp.Or(named.Warning, warning)
+	case r.unreachable != nil && len(r.Nodes) == 0:
+		r.Partial = cmp.Or(r.Partial, r.unreachable)
+	case r.unreachable != nil:
+		r.Warning = cmp.Or(r.Warning, r.unreachable.Error())
+	case len(r.Nodes) == 0 && len(r.unmatched) > 0:
+		slices.Sort(r.unmatched)
+		known := strings.Join(slices.Compact(r.unmatched), ", ")
+		r.Warning = cmp.Or(r.Warning, fmt.Sprintf("no node name matches basename; epmd lists %.200s", known))
 	}
-	return named
 }

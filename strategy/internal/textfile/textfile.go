@@ -43,7 +43,8 @@ func (f *File) Read(ctx context.Context) ([]byte, error) {
 		if f.read && bytes.Equal(data, f.last) {
 			return data, nil
 		}
-		f.last, f.read = data, true
+		f.last = data
+		f.read = true
 		if !pace.Sleep(ctx, Settle) {
 			return nil, context.Cause(ctx)
 		}

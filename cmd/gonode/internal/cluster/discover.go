@@ -138,6 +138,13 @@ type foundNode struct {
 	Problem  string `json:"problem,omitempty"` // why the name is invalid
 }
 
+// discovered is the result of running the strategy of one topology.
+type discovered struct {
+	topology *config.Topology
+	set      strategy.Set
+	err      error
+}
+
 // find runs each strategy once and prints the discovered nodes.
 func (f *discoverFlags) find(ctx context.Context, a *cli.App, fs *pflag.FlagSet) error {
 	topologies, sources, err := f.load(ctx, a, fs)
@@ -146,22 +153,33 @@ func (f *discoverFlags) find(ctx context.Context, a *cli.App, fs *pflag.FlagSet)
 	}
 	// Load the cookie lazily, so that strategies that don't need it work without one.
 	ctx = strategy.WithLocal(ctx, strategy.Local{Cookie: sync.OnceValues(func() (string, error) { return f.cookie.Load(a) })})
-	sets, failures := make([]strategy.Set, len(topologies)), make([]error, len(topologies))
+	results := make([]discovered, len(topologies))
 	done := a.Busy("querying %d topologies", len(topologies))
 	var tasks sync.WaitGroup
 	for i, s := range sources.List() {
 		// Each goroutine exits within f.timeout.
-		tasks.Go(func() { sets[i], failures[i] = runOnce(ctx, s.Strategy, sources.Settle(s.Name), f.timeout) })
+		tasks.Go(func() {
+			set, err := runOnce(ctx, s.Strategy, sources.Settle(s.Name), f.timeout)
+			results[i] = discovered{topologies[i], set, err}
+		})
 	}
 	tasks.Wait()
 	done()
 	if ctx.Err() != nil {
 		return cli.ErrInterrupted
 	}
+	if err := foundView().List(f.out.Printer(a), foundNodes(results)); err != nil {
+		return err
+	}
+	return reportProblems(a, results)
+}
+
+// foundNodes returns the nodes of all topologies, sorted by name.
+func foundNodes(results []discovered) []foundNode {
 	var nodes []foundNode
-	for i, t := range topologies {
-		for _, n := range sets[i].Nodes {
-			line := foundNode{Node: n.Name, Topology: t.Name, Strategy: t.Strategy, Origin: n.Origin, Address: n.Address}
+	for _, r := range results {
+		for _, n := range r.set.Nodes {
+			line := foundNode{Node: n.Name, Topology: r.topology.Name, Strategy: r.topology.Strategy, Origin: n.Origin, Address: n.Address}
 			if err := strategy.CheckName(n.Name); err != nil {
 				line.Problem = err.Error()
 			}
@@ -169,7 +187,11 @@ func (f *discoverFlags) find(ctx context.Context, a *cli.App, fs *pflag.FlagSet)
 		}
 	}
 	slices.SortStableFunc(nodes, func(a, b foundNode) int { return cmp.Compare(a.Node, b.Node) })
-	view := output.View[foundNode]{Kind: "nodes", Name: func(n foundNode) string { return n.Node },
+	return nodes
+}
+
+func foundView() output.View[foundNode] {
+	return output.View[foundNode]{Kind: "nodes", Name: func(n foundNode) string { return n.Node },
 		Columns: []output.Column[foundNode]{
 			{Head: "NODE", Cell: func(n foundNode) string { return n.Node }},
 			{Head: "TOPOLOGY", Cell: func(n foundNode) string { return n.Topology }},
@@ -177,20 +199,24 @@ func (f *discoverFlags) find(ctx context.Context, a *cli.App, fs *pflag.FlagSet)
 			{Head: "ADDRESS", Cell: func(n foundNode) string { return n.Address }},
 			{Head: "FROM", Cell: func(n foundNode) string { return cmp.Or(n.Problem, n.Origin) }},
 		}}
-	if err := view.List(f.out.Printer(a), nodes); err != nil {
-		return err
-	}
+}
+
+// reportProblems prints what the strategies have skipped, their warnings and their errors. It returns the first error.
+func reportProblems(a *cli.App, results []discovered) error {
 	var first error
-	for i, err := range failures {
-		for _, s := range sets[i].Skipped {
-			a.Notef("topology %s skips %s: %s", topologies[i].Name, s.Name, s.Reason)
+	for _, r := range results {
+		name := r.topology.Name
+		for _, s := range r.set.Skipped {
+			a.Notef("topology %s skips %s: %s", name, s.Name, s.Reason)
 		}
-		if set := sets[i]; err == nil && (set.Warning != "" || len(set.Nodes) == 0) {
-			a.Notef("warning: topology %s: %s", topologies[i].Name, cmp.Or(set.Warning, "no nodes found"))
-		}
-		if err != nil {
-			a.Report(fmt.Errorf("discover: topology %s: %w", topologies[i].Name, err))
-			first = cmp.Or(first, error(&cli.ReportedError{Err: err}))
+		switch {
+		case r.err != nil:
+			a.Report(fmt.Errorf("discover: topology %s: %w", name, r.err))
+			first = cmp.Or(first, error(&cli.ReportedError{Err: r.err}))
+		case r.set.Warning != "":
+			a.Notef("warning: topology %s: %s", name, r.set.Warning)
+		case len(r.set.Nodes) == 0:
+			a.Notef("warning: topology %s: no nodes found", name)
 		}
 	}
 	return first
@@ -200,16 +226,18 @@ func (f *discoverFlags) find(ctx context.Context, a *cli.App, fs *pflag.FlagSet)
 func runOnce(ctx context.Context, s strategy.Strategy, settle, timeout time.Duration) (strategy.Set, error) {
 	timed, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	sets, ended := make(chan strategy.Set), make(chan error, 1)
+	sets := make(chan strategy.Set)
+	ended := make(chan error, 1)
 	go func() { ended <- s.Run(timed, sets) }() // exits when timed is done
 	settled := time.After(settle)
 	var last strategy.Set
-	for answered, waiting := false, true; ; {
+	var answered, hasSettled bool
+	for {
 		select {
 		case last = <-sets:
 			answered = !errors.Is(last.Partial, strategy.ErrPending)
 		case <-settled:
-			waiting = false
+			hasSettled = true
 		case err := <-ended:
 			return last, cmp.Or(err, last.Partial)
 		case <-timed.Done():
@@ -218,7 +246,10 @@ func runOnce(ctx context.Context, s strategy.Strategy, settle, timeout time.Dura
 			}
 			return last, last.Partial
 		}
-		if !waiting && (answered || settle > 0) {
+		if !hasSettled {
+			continue
+		}
+		if answered || settle > 0 {
 			cancel()
 			<-ended
 			return last, last.Partial
@@ -257,7 +288,8 @@ func (f *discoverFlags) listenGossip(ctx context.Context, a *cli.App, fs *pflag.
 		listening, cancel = context.WithTimeout(ctx, f.duration)
 	}
 	defer cancel()
-	n, out := 0, packetView().Stream(f.out.Printer(a))
+	out := packetView().Stream(f.out.Printer(a))
+	n := 0
 	for p, err := range list[i].Strategy.(*gossip.Strategy).Listen(listening) {
 		if err != nil {
 			return err
@@ -272,7 +304,8 @@ func (f *discoverFlags) listenGossip(ctx context.Context, a *cli.App, fs *pflag.
 		if err := out.Write(line); err != nil {
 			return err
 		}
-		if n++; n == f.count {
+		n++
+		if n == f.count {
 			return nil
 		}
 	}

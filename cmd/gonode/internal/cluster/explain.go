@@ -67,15 +67,9 @@ var errNeedsDaemon = errors.New("this command queries gonode run, which the curr
 
 func explain(ctx context.Context, d *daemon, name string, p output.Printer) error {
 	if cli.IsHostless(name) {
-		answer, err := d.members(ctx)
-		if err != nil {
+		var err error
+		if name, err = completeName(ctx, d, name); err != nil {
 			return err
-		}
-		i := slices.IndexFunc(answer.Members, func(m admin.Member) bool { return cli.Matches(name, m.Node) })
-		if _, host, _ := strings.Cut(answer.Node, "@"); i < 0 {
-			name += "@" + host
-		} else {
-			name = answer.Members[i].Node
 		}
 	}
 	e, err := d.explain(ctx, name)
@@ -86,4 +80,17 @@ func explain(ctx context.Context, d *daemon, name string, p output.Printer) erro
 		return output.Text(p, e.String())
 	}
 	return output.View[engine.Explanation]{Name: func(e engine.Explanation) string { return e.Node }}.One(p, e)
+}
+
+// completeName returns the first member that matches a name without a host. If there is none, it adds the daemon's host.
+func completeName(ctx context.Context, d *daemon, name string) (string, error) {
+	answer, err := d.members(ctx)
+	if err != nil {
+		return "", err
+	}
+	if i := slices.IndexFunc(answer.Members, func(m admin.Member) bool { return cli.Matches(name, m.Node) }); i >= 0 {
+		return answer.Members[i].Node, nil
+	}
+	_, host, _ := strings.Cut(answer.Node, "@")
+	return name + "@" + host, nil
 }
