@@ -68,7 +68,7 @@ func (r *Rules) reportPartitions(groups []*group, now time.Time) {
 			continue
 		}
 		x.reported = true
-		topology := x.topology
+		topology := x.topology()
 		text := r.partition(topology, groups).list()
 		if text == "" || text == r.reported[topology] { // another group pair has reported this partition
 			continue

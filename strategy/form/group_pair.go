@@ -11,7 +11,7 @@ import (
 // If the groups join or a first node changes, the groupPair is no longer looked up, and forgetGroupPairs removes it.
 type groupPair struct {
 	groups   [2]*node // group.first of each group
-	topology string   // the first topology that has members in both groups; may be empty
+	shared   string   // the first topology that has members in both groups; may be empty
 	state    pairState
 	retry    retry // used in state pairSplit
 	compared time.Time
@@ -64,6 +64,15 @@ func (x *groupPair) recordJoin(now time.Time) {
 	x.disturbed = ""
 }
 
+// topology returns the topology under which the groups are reported. It returns "" once the smaller group's first node is
+// no longer listed, because a groupPair outlives its nodes.
+func (x *groupPair) topology() string {
+	if x.groups[0].Topology == "" {
+		return ""
+	}
+	return x.shared
+}
+
 // isPartition reports whether enough attempts have failed to report the groups as a partition.
 func (x *groupPair) isPartition() bool {
 	return x.state == pairSplit && x.failures >= partitionAttempts && x.tried.Node != ""
@@ -81,7 +90,7 @@ func (r *Rules) groupPairOf(g, h *group, now time.Time) *groupPair {
 		r.groupPairs[key] = x
 	}
 	x.compared = now
-	x.topology = sharedTopology(g, h)
+	x.shared = sharedTopology(g, h)
 	if x.joined.Before(latest(g.first.Up, h.first.Up)) {
 		x.joins = 0 // one of the first nodes has reconnected since the last join, so reset the backoff
 	}

@@ -47,7 +47,7 @@ func (r *Rules) partition(topology string, groups []*group) *Partition {
 	firsts := make(map[*node]bool)
 	p := &Partition{}
 	for _, x := range r.groupPairs {
-		if x.topology != topology || !x.isPartition() {
+		if x.topology() != topology || !x.isPartition() {
 			continue
 		}
 		for _, first := range x.groups {

@@ -77,7 +77,7 @@ func (r *Rules) Status(topology string) Status {
 	if s.Partition != nil {
 		s.Apart = append(s.Apart, s.Partition.Tried)
 		for _, x := range r.groupPairs {
-			if x.state == pairSplit && x.topology == topology {
+			if x.state == pairSplit && x.topology() == topology {
 				s.Disturbed = max(s.Disturbed, x.disturbed)
 			}
 		}
