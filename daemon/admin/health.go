@@ -65,22 +65,32 @@ func (s *Server) report() {
 		counts[p.Kind]++
 	}
 	s.mu.Lock()
-	s.counts, s.nodeProblems = counts, nodeProblems(found)
+	s.counts = counts
+	s.nodeProblems = nodeProblems(found)
 	s.mu.Unlock()
 	begun, ended := s.survey.Track(found)
-	for i, p := range slices.Concat(begun, ended) {
-		event := events.Problem{
-			Decision: events.Decision{Kind: eventjson.Problem, Reason: p.Text},
-			ID:       p.ID, Type: p.Kind, Level: p.Level, Cause: p.Why, Remedy: strings.Join(append([]string{p.Fix}, p.Run...), "\n"),
-		}
-		if i >= len(begun) {
-			event.Kind = eventjson.Solved
-		}
-		if len(p.Nodes) > 0 {
-			event.Node = p.Nodes[0]
-		}
-		s.node.Events().Publish(event)
+	for _, incident := range begun {
+		s.node.Events().Publish(problemEvent(eventjson.Problem, incident))
 	}
+	for _, incident := range ended {
+		s.node.Events().Publish(problemEvent(eventjson.Solved, incident))
+	}
+}
+
+// problemEvent returns the event of the given kind, problem or solved, for an incident.
+func problemEvent(kind string, incident health.Incident) events.Problem {
+	event := events.Problem{
+		Decision: events.Decision{Kind: kind, Reason: incident.Text},
+		ID:       incident.ID,
+		Type:     incident.Kind,
+		Level:    incident.Level,
+		Cause:    incident.Why,
+		Remedy:   strings.Join(append([]string{incident.Fix}, incident.Run...), "\n"),
+	}
+	if len(incident.Nodes) > 0 {
+		event.Node = incident.Nodes[0]
+	}
+	return event
 }
 
 // maxNodeProblems limits the number of gonode_node_problems series.
