@@ -5,8 +5,10 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -43,12 +45,7 @@ func TestPagerDutyHookOpensAndClosesIncident(t *testing.T) {
 			return <-received
 		}
 
-		script := filepath.Join(t.TempDir(), "page.sh")
-		for _, block := range manual.Blocks(harness.ReadFile(t, "docs/inspecting.md"), "sh") {
-			if command, _, found := strings.Cut(block, "https://events.pagerduty.com/"); found {
-				require.NoError(t, os.WriteFile(script, []byte(command+receiver.URL), 0o600))
-			}
-		}
+		script := pagingScript(t, receiver.URL)
 		shop := c.Beam("shop", func(o *beam.Options) { o.Cookie = "another" })
 		pager := c.Shell("ROUTING_KEY=key exec gonode run --name pager@127.0.0.1 --strategy epmd --hosts shop@127.0.0.1 " +
 			"--hook 'bad_problem=sh " + script + "' --hook-timeout 6m")
@@ -62,4 +59,48 @@ func TestPagerDutyHookOpensAndClosesIncident(t *testing.T) {
 		require.Equal(t, want, next())
 		pager.Stop(syscall.SIGTERM)
 	})
+}
+
+// pagingScript saves the manual's script with the receiver's URL and a short pause between retries, and returns its path.
+func pagingScript(t *testing.T, url string) string {
+	const pagerDuty = "https://events.pagerduty.com/v2/enqueue"
+	path := filepath.Join(t.TempDir(), "page.sh")
+	for _, block := range manual.Blocks(harness.ReadFile(t, "docs/inspecting.md"), "sh") {
+		if strings.Contains(block, pagerDuty) {
+			script := strings.NewReplacer(pagerDuty, url, "--retry-delay 10", "--retry-delay 1").Replace(block)
+			require.NoError(t, os.WriteFile(path, []byte(script), 0o600))
+		}
+	}
+	return path
+}
+
+func TestPagerDutyScriptRetriesOnlyTemporaryFailures(t *testing.T) {
+	needs.Docs(t)
+	needs.JQ(t)
+	t.Parallel()
+	const hangUp = 0
+	for name, c := range map[string]struct {
+		responses []int
+		fails     bool
+	}{
+		"temporary failures": {responses: []int{hangUp, http.StatusTooManyRequests, http.StatusAccepted}},
+		"an invalid event":   {responses: []int{http.StatusBadRequest}, fails: true},
+	} {
+		var requests atomic.Int64
+		receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			assert.NoError(t, json.NewDecoder(r.Body).Decode(new(any)))
+			code := c.responses[min(int(requests.Add(1)), len(c.responses))-1]
+			if code == hangUp {
+				panic(http.ErrAbortHandler)
+			}
+			http.Error(w, "the reason", code)
+		}))
+		script := exec.CommandContext(t.Context(), "sh", pagingScript(t, receiver.URL))
+		script.Stdin = strings.NewReader(`{"event": "problem", "id": "1", "reason": "shop is missing"}`)
+		output, err := script.CombinedOutput()
+		receiver.Close()
+		require.Equal(t, c.fails, err != nil, "%s: %s", name, output)
+		require.Contains(t, string(output), "the reason", name)
+		require.EqualValues(t, len(c.responses), requests.Load(), name)
+	}
 }
