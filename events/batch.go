@@ -37,6 +37,11 @@ func (sub *subscriber) offer(ev nodeEvent) {
 	}
 }
 
+// isFinished reports whether the subscriber has unsubscribed, has nothing left to receive, and is still to be removed.
+func (sub *subscriber) isFinished() bool {
+	return sub.options.unsubscribed && sub.pending == nil && !sub.removed
+}
+
 // group represents the subscribers that are on the same node and have the same options. An event is queued and sent once
 // for all of them.
 type group struct {
@@ -75,7 +80,10 @@ func (f *feed) detach(sub *subscriber) {
 
 // eachPending is an iterator over the pending subscribers.
 func (f *feed) eachPending(yield func(*subscriber) bool) {
-	for e := f.pending.Front(); e != nil && yield(e.Value.(*subscriber)); e = e.Next() {
+	for e := f.pending.Front(); e != nil; e = e.Next() {
+		if !yield(e.Value.(*subscriber)) {
+			return
+		}
 	}
 }
 
@@ -87,8 +95,9 @@ func (f *feed) replyAfterEvents(sub *subscriber, c *call) {
 
 // flush sends as much as it can, and closes the feed if it has no subscribers left. The core calls it after each change.
 func (f *feed) flush() {
-	for len(f.subscribers) > 0 && !f.suspended && f.batch == nil {
-		if f.batch = f.nextBatch(); f.batch == nil {
+	for f.canSend() {
+		f.batch = f.nextBatch()
+		if f.batch == nil {
 			break
 		}
 		if f.hasRelay() {
@@ -102,15 +111,15 @@ func (f *feed) flush() {
 	}
 }
 
+// canSend reports whether the feed may start another batch.
+func (f *feed) canSend() bool { return len(f.subscribers) > 0 && !f.suspended && f.batch == nil }
+
 // nextBatch moves queued events from the backlogs into a new batch. It returns nil if there is nothing to send.
 func (f *feed) nextBatch() *batch {
 	b := &batch{id: f.core.newID(), detached: f.detached, published: make(map[*group]etf.List)}
 	f.detached = nil
 	for _, sub := range b.detached {
-		if sub.group.size--; sub.group.size == 0 {
-			delete(f.groups, sub.group.options)
-		}
-		sub.group = nil
+		f.leaveGroup(sub)
 	}
 	for _, g := range f.groups {
 		if g.backlog.len() > 0 {
@@ -118,19 +127,36 @@ func (f *feed) nextBatch() *batch {
 		}
 	}
 	for f.pending.Len() > 0 && len(b.catchUps) < maxCatchUps {
-		sub := f.pending.Remove(f.pending.Front()).(*subscriber)
-		b.catchUps = append(b.catchUps, catchUp{sub, takeMessages(&sub.backlog, sub.options)})
-		for _, c := range sub.calls {
-			b.calls = append(b.calls, f.core.complete(c)) // compute the result now, so that it matches the events in this batch
-		}
-		sub.pending, sub.calls = nil, nil
-		sub.group, sub.joined = f.groupFor(sub.options), b.id
-		sub.group.size++
+		f.addCatchUp(b, f.pending.Front().Value.(*subscriber))
 	}
 	if len(b.detached)+len(b.published)+len(b.catchUps) == 0 {
 		return nil
 	}
 	return b
+}
+
+// leaveGroup takes a subscriber out of its group, and removes the group if it is then empty.
+func (f *feed) leaveGroup(sub *subscriber) {
+	g := sub.group
+	sub.group = nil
+	g.size--
+	if g.size == 0 {
+		delete(f.groups, g.options)
+	}
+}
+
+// addCatchUp moves the backlog and the calls of a pending subscriber into b, and puts the subscriber into its group.
+func (f *feed) addCatchUp(b *batch, sub *subscriber) {
+	f.pending.Remove(sub.pending)
+	sub.pending = nil
+	b.catchUps = append(b.catchUps, catchUp{sub, takeMessages(&sub.backlog, sub.options)})
+	for _, c := range sub.calls {
+		b.calls = append(b.calls, f.core.complete(c)) // compute the result now, so that it matches the events in this batch
+	}
+	sub.calls = nil
+	sub.group = f.groupFor(sub.options)
+	sub.group.size++
+	sub.joined = b.id
 }
 
 // takeMessages empties a backlog, and returns its events as messages.
@@ -181,8 +207,8 @@ func (f *feed) delivered() {
 		f.core.reply(c)
 	}
 	for _, c := range b.catchUps {
-		if sub := c.sub; sub.options.unsubscribed && sub.pending == nil && !sub.removed {
-			f.remove(sub)
+		if c.sub.isFinished() {
+			f.remove(c.sub)
 		}
 	}
 }

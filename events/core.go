@@ -90,8 +90,11 @@ func (c *core) member(node gen.Atom) (NodeUp, bool) {
 // request handles a request. call is nil for a cast or a plain message.
 func (c *core) request(r request, call *call) {
 	var result any = atomOK
-	if r.action == atomSubscribe && !c.subscribe(r.pid, r.options) {
-		result = etf.Tuple{atomError, atomSystemLimit}
+	if r.action == atomSubscribe {
+		hasRoom := c.subscribe(r.pid, r.options)
+		if !hasRoom {
+			result = etf.Tuple{atomError, atomSystemLimit}
+		}
 	}
 	f, sub := c.find(r.pid)
 	if r.action == atomUnsubscribe && sub != nil {
@@ -102,10 +105,7 @@ func (c *core) request(r request, call *call) {
 		if r.action == atomMembers {
 			call.filter = &r.options
 		}
-		// Delay the reply until the subscriber has received its earlier events. The exception is a caller on a third node,
-		// which can't observe that order and shouldn't have to wait for a subscriber that may be hung.
-		_, remote := c.member(call.from.Node)
-		if sub != nil && f.connected && (!remote || call.from.Node == f.node) {
+		if sub != nil && c.repliesAfterEvents(f, call) {
 			f.replyAfterEvents(sub, call)
 		} else {
 			c.reply(c.complete(call))
@@ -114,6 +114,17 @@ func (c *core) request(r request, call *call) {
 	if f != nil {
 		f.flush()
 	}
+}
+
+// repliesAfterEvents reports whether the reply to a call about a subscriber of f waits until that subscriber has received
+// its earlier events. A caller on a third node can't observe that order, and shouldn't have to wait for a subscriber that
+// may be hung.
+func (c *core) repliesAfterEvents(f *feed, call *call) bool {
+	if !f.connected {
+		return false
+	}
+	_, isRemote := c.member(call.from.Node)
+	return !isRemote || call.from.Node == f.node
 }
 
 // complete fills in the result of a members request with the nodes that are up now.
@@ -143,8 +154,10 @@ func (c *core) subscribe(pid gen.PID, o options) bool {
 	if _, up := c.member(pid.Node); !up && c.lacksMonitors(pid.Node) {
 		return true // the subscription has already ended with its connection
 	}
-	if _, sub := c.find(pid); sub == nil && !c.makeRoom() {
-		return false
+	if _, sub := c.find(pid); sub == nil {
+		if !c.makeRoom() {
+			return false
+		}
 	}
 	if c.feeds[pid.Node] == nil {
 		c.feeds[pid.Node] = newFeed(c, pid)
@@ -162,27 +175,39 @@ func (c *core) lacksMonitors(node gen.Atom) bool {
 // has been disconnected the longest.
 func (c *core) makeRoom() bool {
 	if c.subscribers < c.limit {
-		c.full = c.full && c.subscribers > c.limit/2
+		if c.subscribers <= c.limit/2 {
+			c.full = false
+		}
 		return true
 	}
 	if !c.full {
 		c.full = true
 		c.log.Warn("too many event subscribers; removing disconnected ones and refusing new ones", "limit", c.limit)
 	}
+	oldest := c.longestDisconnected()
+	if oldest == nil {
+		return false
+	}
+	for _, sub := range oldest.subscribers { // any one of them
+		oldest.remove(sub)
+		oldest.flush()
+		return true
+	}
+	return false
+}
+
+// longestDisconnected returns the feed whose node has been down the longest, or nil if all are up.
+func (c *core) longestDisconnected() *feed {
 	var oldest *feed
 	for _, f := range c.feeds {
-		if !f.connected && (oldest == nil || f.downSeq < oldest.downSeq) {
+		if f.connected {
+			continue
+		}
+		if oldest == nil || f.downSeq < oldest.downSeq {
 			oldest = f
 		}
 	}
-	if oldest != nil {
-		for _, sub := range oldest.subscribers {
-			oldest.remove(sub)
-			oldest.flush()
-			return true
-		}
-	}
-	return false
+	return oldest
 }
 
 // processDown is called when the monitor on a subscriber or a relay fires.

@@ -45,14 +45,22 @@ type feed struct {
 // newFeed returns a feed for pid's node.
 func newFeed(c *core, pid gen.PID) *feed {
 	f := &feed{
-		core: c, id: c.newID(), node: pid.Node, creation: pid.Creation, cancelTimer: func() {},
-		subscribers: make(map[gen.PID]*subscriber), groups: make(map[options]*group),
+		core:        c,
+		id:          c.newID(),
+		node:        pid.Node,
+		creation:    pid.Creation,
+		subscribers: make(map[gen.PID]*subscriber),
+		cancelTimer: func() {},
+		groups:      make(map[options]*group),
 	}
-	switch up, ok := c.member(f.node); {
+	up, isUp := c.member(f.node)
+	switch {
 	case f.node == c.self:
-		f.connected, f.monitors = true, true
-	case ok:
-		f.connected, f.creation = true, int64(up.Creation)
+		f.connected = true
+		f.monitors = true
+	case isUp:
+		f.connected = true
+		f.creation = int64(up.Creation)
 		f.requestRelay()
 	default:
 		c.startRelay(f.node, f.id) // sending this request also triggers a connection to the node
@@ -73,20 +81,33 @@ func (f *feed) subscribe(pid gen.PID, o options) {
 	replay := o.replay
 	o.replay = false // replay must not affect which group the subscriber joins
 	sub.options = o
-	sub.awaitsOwnNode = sub.awaitsOwnNode || !f.connected && (replay || !known)
+	startsAfresh := replay || !known
+	if startsAfresh && !f.connected {
+		sub.awaitsOwnNode = true
+	}
 	if replay {
-		if f.suspended { // drop queued NodeUp events, because the replay repeats them
-			sub.backlog.dropPairs()
-			sub.backlog.deleteFunc(func(ev Event) bool { _, up := ev.(NodeUp); return up })
-		}
-		for _, up := range f.core.members {
-			up.Initial = true
-			sub.offer(up)
-		}
+		f.replay(sub)
 	}
 	if !known && f.monitors {
 		f.monitor(pid)
 	}
+}
+
+// replay queues a NodeUp for each node that is up.
+func (f *feed) replay(sub *subscriber) {
+	if f.suspended { // drop queued NodeUp events, because the replay repeats them
+		sub.backlog.dropPairs()
+		sub.backlog.deleteFunc(isNodeUp)
+	}
+	for _, up := range f.core.members {
+		up.Initial = true
+		sub.offer(up)
+	}
+}
+
+func isNodeUp(ev Event) bool {
+	_, ok := ev.(NodeUp)
+	return ok
 }
 
 // unsubscribe ends a subscription once its earlier events have arrived, or at once if the node is disconnected.
@@ -124,9 +145,8 @@ func (f *feed) publish(ev nodeEvent) {
 }
 
 func (f *feed) nodeUp(up NodeUp) {
-	if creation := int64(up.Creation); creation != f.creation { // the node has restarted
-		f.creation, f.relay, f.batch = creation, gen.PID{}, nil
-		f.removeFunc(func(sub *subscriber) bool { return sub.pid.Creation != creation })
+	if creation := int64(up.Creation); creation != f.creation {
+		f.nodeRestarted(creation)
 	}
 	f.connected = true
 	for sub := range f.eachPending {
@@ -138,8 +158,17 @@ func (f *feed) nodeUp(up NodeUp) {
 	f.suspend()
 }
 
+// nodeRestarted forgets the relay, the batch and the subscribers that belonged to the node's previous run.
+func (f *feed) nodeRestarted(creation int64) {
+	f.creation = creation
+	f.relay = gen.PID{}
+	f.batch = nil
+	f.removeFunc(func(sub *subscriber) bool { return sub.pid.Creation != creation })
+}
+
 func (f *feed) nodeDown(down NodeDown) {
-	f.connected, f.downSeq = false, down.Seq
+	f.connected = false
+	f.downSeq = down.Seq
 	f.suspend()
 	f.releaseCalls()
 	// A visitor gets a new identity with each connection, so its subscribers can't come back. Without monitors, the end
@@ -159,7 +188,8 @@ func (f *feed) interrupted() {
 // suspend stops sending, because a send would reconnect to the node. It sets a timer: if the node is connected, the timer
 // resumes the feed; otherwise, it removes the subscribers.
 func (f *feed) suspend() {
-	f.suspended, f.monitors = true, false
+	f.suspended = true
+	f.monitors = false
 	if f.connected {
 		f.setTimer(resumeDelay, f.resume)
 		return
@@ -193,7 +223,8 @@ func (f *feed) resume() {
 func (f *feed) monitorSubscribers() {
 	f.monitors = true
 	for pid := range f.subscribers {
-		if f.monitor(pid); f.suspended {
+		f.monitor(pid)
+		if f.suspended {
 			return
 		}
 	}
@@ -223,7 +254,9 @@ func (f *feed) setTimer(d time.Duration, expired func()) {
 func (f *feed) remove(sub *subscriber) {
 	f.detach(sub)
 	f.pending.Remove(sub.pending)
-	sub.pending, sub.backlog, sub.removed = nil, queue{}, true
+	sub.pending = nil
+	sub.backlog = queue{}
+	sub.removed = true
 	delete(f.subscribers, sub.pid)
 	f.core.subscribers--
 	f.core.demonitor(sub.pid)

@@ -53,36 +53,10 @@ func (h *Hub) publish(ev Event) (notify []func()) {
 	if h.closed {
 		return nil
 	}
-	past := &h.discovery
-	switch e := ev.(type) {
-	case NodeUp:
-		e.Initial = false
-		h.stamp(&e.Seq, &e.Time)
-		if h.members == nil {
-			h.members = make(map[string]NodeUp)
-		}
-		h.members[e.Node] = e
-		past, ev = h.past(e.Visitor), e
-	case NodeDown:
-		h.stamp(&e.Seq, &e.Time)
-		delete(h.members, e.Node)
-		past, ev = h.past(e.Visitor), e
-	case Decision:
-		h.stamp(&e.Seq, &e.Time)
-		ev = e
-	case Problem:
-		h.stamp(&e.Seq, &e.Time)
-		ev = e
-	case StrategyFailed:
-		h.stamp(&e.Seq, &e.Time)
-		ev = e
-	case StrategyRecovered:
-		h.stamp(&e.Seq, &e.Time)
-		ev = e
-	default: // ignore events such as Synced, which only subscriptions generate
+	ev, ok := h.record(ev)
+	if !ok {
 		return nil
 	}
-	past.add(ev)
 	for s := range h.subs {
 		if !s.wants(ev) {
 			continue
@@ -94,6 +68,44 @@ func (h *Hub) publish(ev Event) (notify []func()) {
 		}
 	}
 	return notify
+}
+
+// record stamps an event, and adds it to the members and the history. It returns false for events such as Synced, which
+// only subscriptions generate. The caller holds mu.
+func (h *Hub) record(ev Event) (stamped Event, ok bool) {
+	past := &h.discovery
+	switch e := ev.(type) {
+	case NodeUp:
+		e.Initial = false
+		h.stamp(&e.Seq, &e.Time)
+		if h.members == nil {
+			h.members = make(map[string]NodeUp)
+		}
+		h.members[e.Node] = e
+		past = h.past(e.Visitor)
+		stamped = e
+	case NodeDown:
+		h.stamp(&e.Seq, &e.Time)
+		delete(h.members, e.Node)
+		past = h.past(e.Visitor)
+		stamped = e
+	case Decision:
+		h.stamp(&e.Seq, &e.Time)
+		stamped = e
+	case Problem:
+		h.stamp(&e.Seq, &e.Time)
+		stamped = e
+	case StrategyFailed:
+		h.stamp(&e.Seq, &e.Time)
+		stamped = e
+	case StrategyRecovered:
+		h.stamp(&e.Seq, &e.Time)
+		stamped = e
+	default:
+		return nil, false
+	}
+	past.add(stamped)
+	return stamped, true
 }
 
 // past returns the history in which a NodeUp or NodeDown belongs.
@@ -173,11 +185,14 @@ func (h *Hub) since(s *Subscription) (missed []Event, ok bool) {
 	}
 	var seq uint64
 	if !s.recent {
-		isLost := func(past *history) bool { return *s.since < past.lost }
-		if s.since == nil || *s.since > h.seq || slices.ContainsFunc(pasts, isLost) {
+		if s.since == nil {
 			return nil, false
 		}
 		seq = *s.since
+		hasLostEvents := func(past *history) bool { return seq < past.lost }
+		if seq > h.seq || slices.ContainsFunc(pasts, hasLostEvents) {
+			return nil, false
+		}
 	}
 	for _, past := range pasts {
 		missed = append(missed, past.since(seq)...)
@@ -258,7 +273,10 @@ func (h *history) add(ev Event) {
 
 // since returns the events after seq.
 func (h *history) since(seq uint64) []Event {
-	i := slices.IndexFunc(h.events, func(ev Event) bool { s, _ := stamp(ev); return s > seq })
+	i := slices.IndexFunc(h.events, func(ev Event) bool {
+		own, _ := stamp(ev)
+		return own > seq
+	})
 	if i < 0 {
 		return nil
 	}

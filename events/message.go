@@ -52,7 +52,8 @@ func (o options) format(tag gen.Atom, node string, nodeType gen.Atom, connection
 	if o.info || o.connectionID {
 		details = append(details, etf.Pair{Key: atomConnectionID, Value: int64(connectionID)})
 	}
-	if (o.info || o.reason) && reason != nil {
+	wantsReason := o.info || o.reason
+	if wantsReason && reason != nil {
 		details = append(details, etf.Pair{Key: atomReason, Value: reason})
 	}
 	switch {

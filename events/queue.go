@@ -65,7 +65,8 @@ func (q *queue) clear() {
 
 // shrink drops events as described in the comment on the queue type.
 func (q *queue) shrink() {
-	events, room := q.events[q.initial:], q.buffer/2
+	events := q.events[q.initial:]
+	room := q.buffer / 2 // for problems
 	for i, ev := range slices.Backward(events) {
 		if _, isProblem := ev.(Problem); isProblem && room > 0 {
 			room--
@@ -87,8 +88,10 @@ func (q *queue) dropPairs() {
 	for i, ev := range events {
 		switch ev := ev.(type) {
 		case NodeUp:
-			if ups[ev.Node] = i; ev.Initial {
+			if ev.Initial {
 				delete(ups, ev.Node)
+			} else {
+				ups[ev.Node] = i
 			}
 		case NodeDown:
 			if up, ok := ups[ev.Node]; ok {

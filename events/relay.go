@@ -60,7 +60,7 @@ func (f *feed) requestRelay() {
 
 // sendToRelay sends or resends the current batch. It omits subscribers that were removed after the batch was built.
 func (f *feed) sendToRelay() {
-	detached, published, catchUps := etf.List{}, etf.List{}, etf.List{}
+	detached := etf.List{}
 	for _, sub := range f.batch.detached {
 		detached = append(detached, sub.pid)
 	}
@@ -69,9 +69,11 @@ func (f *feed) sendToRelay() {
 			detached = append(detached, sub.pid)
 		}
 	}
+	published := etf.List{}
 	for g, messages := range f.batch.published {
 		published = append(published, etf.Tuple{g.id, messages})
 	}
+	catchUps := etf.List{}
 	for _, c := range f.batch.catchUps {
 		if !c.sub.removed {
 			catchUps = append(catchUps, etf.Tuple{c.sub.pid, c.messages, c.sub.group.id})
@@ -82,35 +84,67 @@ func (f *feed) sendToRelay() {
 
 // relayMessage handles a message from a relay. It returns false for other messages.
 func (c *core) relayMessage(message any) bool {
-	t, _ := message.(etf.Tuple)
-	if len(t) != 3 || t[0] != atomReady && t[0] != atomDelivered && t[0] != atomExited {
+	report, ok := parseRelayReport(message)
+	if !ok {
 		return false
 	}
-	relay, _ := t[1].(gen.PID)
-	id, _ := t[2].(int64)
-	exited, _ := t[2].(etf.List)
-	f := c.feeds[relay.Node]
+	f := c.feeds[report.relay.Node]
 	switch {
-	case f != nil && t[0] == atomReady && id == f.id && relay.Creation == f.creation && !f.hasRelay():
-		f.useRelay(relay)
-	case f == nil || f.relay != relay:
-		c.stopRelay(relay)
+	case f != nil && f.awaits(report):
+		f.useRelay(report.relay)
+	case f == nil || f.relay != report.relay:
+		c.stopRelay(report.relay)
 		return true
-	case t[0] == atomDelivered && f.batch != nil && id == f.batch.id:
+	case report.acknowledges(f.batch):
 		f.delivered()
 	}
-	for _, term := range exited {
-		if pid, _ := term.(gen.PID); f.subscribers[pid] != nil {
-			f.remove(f.subscribers[pid])
+	for _, term := range report.exited {
+		pid, _ := term.(gen.PID)
+		if sub := f.subscribers[pid]; sub != nil {
+			f.remove(sub)
 		}
 	}
 	f.flush()
 	return true
 }
 
+// relayReport is a message from a relay.
+type relayReport struct {
+	tag    gen.Atom
+	relay  gen.PID
+	id     int64    // of the feed for atomReady, and of the batch for atomDelivered
+	exited etf.List // for atomExited
+}
+
+func parseRelayReport(message any) (r relayReport, ok bool) {
+	t, _ := message.(etf.Tuple)
+	if len(t) != 3 {
+		return r, false
+	}
+	r.tag, _ = t[0].(gen.Atom)
+	r.relay, _ = t[1].(gen.PID)
+	r.id, _ = t[2].(int64)
+	r.exited, _ = t[2].(etf.List)
+	return r, r.tag == atomReady || r.tag == atomDelivered || r.tag == atomExited
+}
+
+// acknowledges reports whether r confirms the delivery of b, which may be nil.
+func (r relayReport) acknowledges(b *batch) bool {
+	return r.tag == atomDelivered && b != nil && r.id == b.id
+}
+
+// awaits reports whether r announces the relay that the feed has requested from the node's current run.
+func (f *feed) awaits(r relayReport) bool {
+	if r.tag != atomReady || f.hasRelay() {
+		return false
+	}
+	return r.id == f.id && r.relay.Creation == f.creation
+}
+
 // useRelay hands the subscribers over to a relay.
 func (f *feed) useRelay(relay gen.PID) {
-	f.relay, f.monitors = relay, false
+	f.relay = relay
+	f.monitors = false
 	for _, sub := range f.subscribers {
 		f.detach(sub)
 		f.core.demonitor(sub.pid)

@@ -55,25 +55,35 @@ type options struct {
 // parseRequest parses {subscribe, Pid}, {subscribe, Pid, Options}, {unsubscribe, Pid} and {members, Options}.
 func parseRequest(term any) (request, error) {
 	var r request
-	ok := false
-	t, _ := term.(etf.Tuple)
-	if len(t) >= 2 {
-		r.action, _ = t[0].(gen.Atom)
-		r.pid, ok = t[1].(gen.PID)
-	}
-	switch {
-	case len(t) == 2 && r.action == atomMembers:
-		ok = r.options.parse(t[1])
-	case len(t) == 3 && r.action == atomSubscribe:
-		ok = ok && r.options.parse(t[2])
-	default:
-		ok = ok && len(t) == 2 && (r.action == atomSubscribe || r.action == atomUnsubscribe)
-	}
-	if !ok {
+	if !r.parse(term) {
 		const want = "{subscribe, Pid}, {subscribe, Pid, Options}, {unsubscribe, Pid} or {members, Options}"
 		return request{}, fmt.Errorf("events: invalid request %s, want %s", etf.FormatLimit(term, 200), want)
 	}
 	return r, nil
+}
+
+// parse reads a request, and reports whether it is valid.
+func (r *request) parse(term any) bool {
+	t, _ := term.(etf.Tuple)
+	if len(t) < 2 {
+		return false
+	}
+	r.action, _ = t[0].(gen.Atom)
+	if r.action == atomMembers {
+		return len(t) == 2 && r.options.parse(t[1])
+	}
+	pid, ok := t[1].(gen.PID)
+	if !ok {
+		return false
+	}
+	r.pid = pid
+	switch len(t) {
+	case 2:
+		return r.action == atomSubscribe || r.action == atomUnsubscribe
+	case 3:
+		return r.action == atomSubscribe && r.options.parse(t[2])
+	}
+	return false
 }
 
 // parse reads options from a property list or a map, and reports whether they are valid.
@@ -103,9 +113,11 @@ func (o *options) set(key, value gen.Atom) bool {
 	on := value == "true"
 	switch key {
 	case atomNodeType:
-		conflicts := o.nodeType != "" && o.nodeType != value
+		if o.nodeType != "" && o.nodeType != value {
+			return false
+		}
 		o.nodeType = value
-		return !conflicts && (value == atomVisible || value == atomHidden || value == atomAll)
+		return value == atomVisible || value == atomHidden || value == atomAll
 	case atomReplay:
 		o.replay = on
 	case atomVisitors:
@@ -124,7 +136,10 @@ func (o *options) set(key, value gen.Atom) bool {
 
 // wants reports whether a subscriber with these options receives a NodeUp or NodeDown.
 func (o options) wants(ev nodeEvent) bool {
-	if o.unsubscribed || isVisitor(ev) && !o.visitors {
+	if o.unsubscribed {
+		return false
+	}
+	if isVisitor(ev) && !o.visitors {
 		return false
 	}
 	return o.nodeType == "" || o.nodeType == atomAll || o.nodeType == ev.nodeType()

@@ -51,7 +51,10 @@ func (s *server) Init(...any) error {
 	node, pid := s.Node(), s.PID()
 	s.core = newCore(pid.Node, s, cmp.Or(s.hub.Logger, slog.Default()))
 	s.sub = s.hub.Subscribe(context.Background(), Visitors(), Notify(func() { // closed by Terminate
-		if !s.notified.Swap(true) && node.Send(pid, newEvents{}) != nil {
+		if s.notified.Swap(true) {
+			return
+		}
+		if err := node.Send(pid, newEvents{}); err != nil {
 			s.notified.Store(false)
 		}
 	}))
@@ -86,20 +89,24 @@ func (s *server) HandleMessage(_ gen.PID, message any) error {
 	case gen.MessageDownPID:
 		s.core.processDown(m.PID, m.Reason)
 	default:
-		if s.core.relayMessage(message) {
-			return nil
+		if !s.core.relayMessage(message) {
+			s.handleCast(message)
 		}
-		if t, ok := message.(etf.Tuple); ok && len(t) == 2 && t[0] == gen.Atom("$gen_cast") {
-			message = t[1]
-		}
-		r, err := parseRequest(message)
-		if err != nil {
-			s.Log().Debug("ignoring a message: %s", err)
-			return nil
-		}
-		s.core.request(r, nil)
 	}
 	return nil
+}
+
+// handleCast handles a request that has arrived as a cast or as a plain message.
+func (s *server) handleCast(message any) {
+	if t, _ := message.(etf.Tuple); len(t) == 2 && t[0] == gen.Atom("$gen_cast") {
+		message = t[1]
+	}
+	r, err := parseRequest(message)
+	if err != nil {
+		s.Log().Debug("ignoring a message: %s", err)
+		return
+	}
+	s.core.request(r, nil)
 }
 
 // HandleCall implements act.ActorBehavior.

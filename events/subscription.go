@@ -102,7 +102,13 @@ type Subscription struct {
 
 // wants reports whether the subscription receives ev.
 func (s *Subscription) wants(ev Event) bool {
-	return (s.discovery || !isDiscovery(ev)) && (s.visitors || !isVisitor(ev))
+	switch {
+	case isDiscovery(ev):
+		return s.discovery
+	case isVisitor(ev):
+		return s.visitors
+	}
+	return true
 }
 
 // All returns an iterator over the events. The iteration stops when the subscription ends. Breaking out of
