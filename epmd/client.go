@@ -113,27 +113,38 @@ func (c *Client) register(ctx context.Context, host string, n Node) (conn net.Co
 
 // send sends a request and reads the response with the given callback. It returns the connection, which is still open.
 func (c *Client) send(ctx context.Context, op, host string, request []byte, read func(io.Reader) error) (net.Conn, error) {
-	timed, cancel := context.WithTimeout(ctx, cmp.Or(c.Timeout, defaultTimeout))
-	defer cancel()
-	conn, err := c.connect(timed, c.addr(host))
+	conn, err := c.exchange(ctx, host, request, read)
 	if err == nil {
-		stop := context.AfterFunc(timed, func() { conn.SetDeadline(time.Unix(1, 0)) })
-		if _, err = conn.Write(request); err == nil {
-			err = read(conn)
-		}
-		if !stop() && err == nil {
-			err = timed.Err() // the AfterFunc has set a deadline in the past, so conn is unusable
-		}
-		if err != nil {
-			conn.Close()
-		}
+		return conn, nil
+	}
+	reason := reasonOf(ctx, err)
+	callerTimedOut := reason == ReasonTimeout && ctx.Err() != nil
+	if reason == ReasonCanceled || callerTimedOut {
+		err = withCause(err, context.Cause(ctx))
+	}
+	return nil, &Error{Op: op, Addr: c.addr(host), Reason: reason, Err: err}
+}
+
+// exchange does the work of send, and returns plain errors.
+func (c *Client) exchange(ctx context.Context, host string, request []byte, read func(io.Reader) error) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.Timeout, defaultTimeout))
+	defer cancel()
+	conn, err := c.connect(ctx, c.addr(host))
+	if err != nil {
+		return nil, err
+	}
+	stop := context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })
+	_, err = conn.Write(request)
+	if err == nil {
+		err = read(conn)
+	}
+	interrupted := !stop()
+	if interrupted && err == nil {
+		err = ctx.Err() // the AfterFunc has set a deadline in the past, so conn is unusable
 	}
 	if err != nil {
-		reason := reasonOf(ctx, err)
-		if reason == ReasonCanceled || reason == ReasonTimeout && ctx.Err() != nil {
-			err = withCause(err, context.Cause(ctx))
-		}
-		return nil, &Error{Op: op, Addr: c.addr(host), Reason: reason, Err: err}
+		conn.Close()
+		return nil, err
 	}
 	return conn, nil
 }

@@ -53,20 +53,13 @@ func listen(ctx context.Context, open listenFunc, addresses []string, port int) 
 		return nil, err
 	}
 	var missing error
-	for i, ip := range ips {
-		network, wildcard := "tcp4", netip.IPv4Unspecified()
-		if ip.Is6() {
-			network, wildcard = "tcp6", netip.IPv6Unspecified() // tcp6 keeps :: from also claiming 0.0.0.0
-		}
-		if slices.Contains(ips[:i], ip) || ip != wildcard && slices.Contains(ips, wildcard) {
-			continue
-		}
+	for _, ip := range withoutOverlaps(ips) {
 		address := net.JoinHostPort(ip.String(), strconv.Itoa(port))
-		l, err := open(ctx, network, address)
+		l, err := open(ctx, networkOf(ip), address)
 		if err != nil {
 			err = &Error{Op: "listen", Addr: address, Reason: ReasonListen, Err: err}
-			if (ip.IsLoopback() || ip == wildcard) && !inUse(err) {
-				missing = err // not fatal, because IPv4 or IPv6 may be disabled
+			if isOptional(ip) && !inUse(err) {
+				missing = err
 				continue
 			}
 			closeAll(all)
@@ -80,6 +73,37 @@ func listen(ctx context.Context, open listenFunc, addresses []string, port int) 
 	}
 	return all, nil
 }
+
+// withoutOverlaps leaves out repeated addresses, and those that a wildcard in the list already covers.
+func withoutOverlaps(ips []netip.Addr) []netip.Addr {
+	var kept []netip.Addr
+	for _, ip := range ips {
+		isCovered := !ip.IsUnspecified() && slices.Contains(ips, wildcardOf(ip))
+		if !isCovered && !slices.Contains(kept, ip) {
+			kept = append(kept, ip)
+		}
+	}
+	return kept
+}
+
+// wildcardOf returns the address that stands for all addresses of ip's family.
+func wildcardOf(ip netip.Addr) netip.Addr {
+	if ip.Is6() {
+		return netip.IPv6Unspecified()
+	}
+	return netip.IPv4Unspecified()
+}
+
+// networkOf returns the network for ip's family. With plain "tcp", :: would also claim 0.0.0.0.
+func networkOf(ip netip.Addr) string {
+	if ip.Is6() {
+		return "tcp6"
+	}
+	return "tcp4"
+}
+
+// isOptional reports whether the host may lack an address, because IPv4 or IPv6 is disabled.
+func isOptional(ip netip.Addr) bool { return ip.IsLoopback() || ip.IsUnspecified() }
 
 // inUse reports whether err means that another program is listening on the address.
 func inUse(err error) bool {

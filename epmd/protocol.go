@@ -159,8 +159,7 @@ func appendNames(dst []byte, port uint16, nodes []Node) []byte {
 
 // parseNames parses the response to reqNames. Like Erlang nodes, it ignores lines that don't describe a node.
 func parseNames(b []byte) ([]Node, error) {
-	isPort := len(b) >= 4 && b[0] == 0 && b[1] == 0 // a 16-bit port in 4 bytes, unlike another program's response
-	if !isPort || len(b) > 4 && !bytes.HasSuffix(b, []byte("\n")) {
+	if !isNamesResponse(b) {
 		return nil, fmt.Errorf("%w: %.20q", errProtocol, b)
 	}
 	var nodes []Node
@@ -175,6 +174,16 @@ func parseNames(b []byte) ([]Node, error) {
 		nodes = append(nodes, n)
 	}
 	return nodes, nil
+}
+
+// isNamesResponse reports whether b consists of a 16-bit port in 4 bytes and complete lines, unlike another program's
+// response.
+func isNamesResponse(b []byte) bool {
+	if len(b) < 4 || binary.BigEndian.Uint16(b) != 0 {
+		return false
+	}
+	lines := b[4:]
+	return len(lines) == 0 || bytes.HasSuffix(lines, []byte("\n"))
 }
 
 // parseLine parses "name NAME at port PORT". NAME may contain spaces.

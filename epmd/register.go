@@ -132,10 +132,7 @@ func Register(ctx context.Context, node Node, options RegisterOptions) (*Registr
 		r.creation = max(rand.Uint32(), minCreation)
 		return r, nil
 	}
-	conn, creation, err := r.register(ctx, true)
-	for n := 1; n < firstAttempts && isTemporary(err) && pace.Sleep(ctx, retryPause); n++ {
-		conn, creation, err = r.register(ctx, true)
-	}
+	conn, creation, err := r.registerFirst(ctx)
 	if err != nil {
 		r.Close()
 		return nil, err
@@ -143,6 +140,19 @@ func Register(ctx context.Context, node Node, options RegisterOptions) (*Registr
 	r.creation = creation
 	r.tasks.Go(func() { r.keep(conn) }) // exits when Close is called
 	return r, nil
+}
+
+// registerFirst makes the initial registration, and retries after errors that may be temporary.
+func (r *Registration) registerFirst(ctx context.Context) (conn net.Conn, creation uint32, err error) {
+	for attempt := 1; ; attempt++ {
+		conn, creation, err = r.register(ctx, true)
+		if !isTemporary(err) || attempt == firstAttempts {
+			return conn, creation, err
+		}
+		if !pace.Sleep(ctx, retryPause) {
+			return conn, creation, err
+		}
+	}
 }
 
 // Creation returns the number that distinguishes the node from earlier nodes of that name. It doesn't change when the
@@ -214,16 +224,23 @@ func (r *Registration) restore() net.Conn {
 // register makes one attempt to register the node. If no epmd is running, it first starts one, provided that mayStart
 // and the mode allow it.
 func (r *Registration) register(ctx context.Context, mayStart bool) (conn net.Conn, creation uint32, err error) {
-	if r.options.Mode != Embedded {
-		conn, creation, err = r.tryHosts(ctx)
-		mayStart = mayStart && r.options.Mode == Auto
-		if mayStart && hasReason(err, ReasonNoServer) {
-			conn, creation, err = r.start(ctx)
-		}
-		if !mayStart || !hasReason(err, ReasonNoServer) {
-			return conn, creation, err
-		}
+	if r.options.Mode == Embedded {
+		return r.registerEmbedded(ctx)
 	}
+	conn, creation, err = r.tryHosts(ctx)
+	mayStart = mayStart && r.options.Mode == Auto
+	if !mayStart || !hasReason(err, ReasonNoServer) {
+		return conn, creation, err
+	}
+	conn, creation, err = r.start(ctx)
+	if !hasReason(err, ReasonNoServer) {
+		return conn, creation, err
+	}
+	return r.registerEmbedded(ctx)
+}
+
+// registerEmbedded registers the node with its own Server.
+func (r *Registration) registerEmbedded(ctx context.Context) (conn net.Conn, creation uint32, err error) {
 	if err := r.serve(ctx); err != nil {
 		return nil, 0, err // in mode Auto, another node has probably just started an epmd
 	}

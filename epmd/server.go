@@ -55,21 +55,7 @@ func (s *Server) Serve(ctx context.Context, listeners ...net.Listener) error {
 	defer stop()
 	conns, closeConns := context.WithCancel(context.Background())
 	defer closeConns()
-	m := &mapper{
-		node:      s.node,
-		allowKill: s.AllowKill,
-		log:       s.Logger,
-		limits: limits{
-			idle:    cmp.Or(s.limits.idle, defaultLimits.idle),
-			waiting: cmp.Or(s.limits.waiting, defaultLimits.waiting),
-			nodes:   cmp.Or(s.limits.nodes, defaultLimits.nodes),
-		},
-		stop:  stop,
-		nodes: make(map[string]*registered),
-	}
-	if m.log == nil {
-		m.log = slog.New(slog.DiscardHandler)
-	}
+	m := s.newMapper(stop)
 
 	var tasks sync.WaitGroup // accept loops and connections; Serve waits for them
 	failed := make(chan error, len(listeners))
@@ -106,6 +92,21 @@ type mapper struct {
 	warned   time.Time // time of the last warning
 }
 
+func (s *Server) newMapper(stop context.CancelFunc) *mapper {
+	return &mapper{
+		node:      s.node,
+		allowKill: s.AllowKill,
+		log:       cmp.Or(s.Logger, slog.New(slog.DiscardHandler)),
+		limits: limits{
+			idle:    cmp.Or(s.limits.idle, defaultLimits.idle),
+			waiting: cmp.Or(s.limits.waiting, defaultLimits.waiting),
+			nodes:   cmp.Or(s.limits.nodes, defaultLimits.nodes),
+		},
+		stop:  stop,
+		nodes: make(map[string]*registered),
+	}
+}
+
 type registered struct {
 	Node
 	version  uint16 // the highest distribution protocol version of the node
@@ -123,9 +124,17 @@ type client struct {
 }
 
 func newClient(conn net.Conn) *client {
-	from, to := addrPort(conn.RemoteAddr()), addrPort(conn.LocalAddr())
-	local := from.IsValid() && (from.Addr().IsLoopback() || from.Addr() == to.Addr())
-	return &client{Conn: conn, from: from.Addr(), port: to.Port(), local: local}
+	from := addrPort(conn.RemoteAddr()).Addr()
+	to := addrPort(conn.LocalAddr())
+	return &client{Conn: conn, from: from, port: to.Port(), local: isSameHost(from, to.Addr())}
+}
+
+// isSameHost reports whether a connection between two addresses stays on this host.
+func isSameHost(from, to netip.Addr) bool {
+	if !from.IsValid() {
+		return false
+	}
+	return from.IsLoopback() || from == to
 }
 
 func addrPort(a net.Addr) netip.AddrPort {
@@ -164,7 +173,8 @@ func (m *mapper) track(conn net.Conn) *client {
 	c := newClient(conn)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if c.full = len(m.waiting) >= m.limits.waiting; c.full {
+	c.full = len(m.waiting) >= m.limits.waiting
+	if c.full {
 		m.evict()
 	}
 	m.waiting = append(m.waiting, c)
@@ -340,7 +350,8 @@ func (m *mapper) warn(message string, args ...any) {
 	level := slog.LevelDebug
 	m.mu.Lock()
 	if now := time.Now(); now.Sub(m.warned) >= time.Second {
-		m.warned, level = now, slog.LevelWarn
+		m.warned = now
+		level = slog.LevelWarn
 	}
 	m.mu.Unlock()
 	m.log.Log(context.Background(), level, message, args...)

@@ -30,15 +30,21 @@ func (r *Registration) start(ctx context.Context) (conn net.Conn, creation uint3
 	}
 	ctx, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
-	if err = r.options.run(ctx, command, cmp.Or(r.options.Port, DefaultPort), r.options.Addresses); err == nil {
-		r.log.Info("started epmd", "command", strings.Join(command, " "))
-		for conn, creation, err = r.tryHosts(ctx); hasReason(err, ReasonNoServer) && pace.Sleep(ctx, startPause); {
-			conn, creation, err = r.tryHosts(ctx)
-		}
-		return conn, creation, err
+	err = r.options.run(ctx, command, cmp.Or(r.options.Port, DefaultPort), r.options.Addresses)
+	if err != nil {
+		r.log.Debug("can't start epmd", "error", err)
+		return nil, 0, &Error{Op: "start epmd", Reason: ReasonNoServer, Err: err}
 	}
-	r.log.Debug("can't start epmd", "error", err)
-	return nil, 0, &Error{Op: "start epmd", Reason: ReasonNoServer, Err: err}
+	r.log.Info("started epmd", "command", strings.Join(command, " "))
+	for { // the command may exit before epmd listens
+		conn, creation, err = r.tryHosts(ctx)
+		if !hasReason(err, ReasonNoServer) {
+			return conn, creation, err
+		}
+		if !pace.Sleep(ctx, startPause) {
+			return conn, creation, err
+		}
+	}
 }
 
 type runFunc func(ctx context.Context, command []string, port int, addresses []string) error
