@@ -16,6 +16,16 @@ const (
 	maxAtomChars  = 255
 )
 
+// A distribution header has four bits of flags for each atom: newEntry, and the upper three bits of its slot. Four more bits
+// follow, the lowest of which means that the lengths of new atoms take two bytes.
+const newEntry = 8 // the header contains the atom's text
+
+// nibbleAt returns the four bits of flags at index i.
+func nibbleAt(flags []byte, i int) uint8 { return flags[i/2] >> (i % 2 * 4) & 15 }
+
+// setNibble sets the four bits of flags at index i, which must be zero.
+func setNibble(flags []byte, i int, nibble uint8) { flags[i/2] |= nibble << (i % 2 * 4) }
+
 // headerRef is a reference to a cached atom in a distribution header.
 type headerRef struct {
 	slot uint16
@@ -84,13 +94,13 @@ func (c *atomsOut) appendRefs(dst []byte, refs []headerRef) []byte {
 		r := &refs[i]
 		nibble := uint8(r.slot >> 8)
 		if c[r.slot] != r.atom {
-			nibble |= 8
+			nibble |= newEntry
 		}
-		dst[flags+i/2] |= nibble << (i % 2 * 4)
+		setNibble(dst[flags:], i, nibble)
 		long = long || len(r.atom) > 255
 	}
 	if long {
-		dst[flags+n/2] |= 1 << (n % 2 * 4)
+		setNibble(dst[flags:], n, 1)
 	}
 	for i := range refs {
 		r := &refs[i]
@@ -125,11 +135,11 @@ func (c *atomsIn) readRefs(r *wire.Reader) []any {
 	if flags == nil {
 		return nil
 	}
-	long := flags[n/2]>>(n%2*4)&1 != 0
+	long := nibbleAt(flags, n)&1 != 0
 	for i := range n {
-		nibble := flags[i/2] >> (i % 2 * 4) & 15
-		slot := int(nibble&7)<<8 | int(r.Uint8())
-		if nibble&8 != 0 {
+		nibble := nibbleAt(flags, i)
+		slot := int(nibble&^newEntry)<<8 | int(r.Uint8())
+		if nibble&newEntry != 0 {
 			c.readNew(r, slot, long)
 		} else if c.slots[slot] == nil {
 			r.Fail("reference to an empty atom cache slot")

@@ -70,7 +70,8 @@ const (
 func NewConn(nc net.Conn, r Result, cfg Config) *Conn {
 	cfg = cfg.withDefaults()
 	c := &Conn{
-		nc: nc, cfg: cfg,
+		nc:      nc,
+		cfg:     cfg,
 		dialect: newDialect(r, cfg),
 		wake:    make(chan struct{}, 1),
 		ticking: make(chan struct{}, 1),
@@ -86,7 +87,11 @@ func NewConn(nc net.Conn, r Result, cfg Config) *Conn {
 // the value changes, an idle connection sends a tick immediately. SetTickTime does nothing if d is not positive or
 // ticks are disabled.
 func (c *Conn) SetTickTime(d time.Duration) {
-	if d <= 0 || c.cfg.TickTime == 0 || c.tickTime.Swap(int64(d)) == int64(d) {
+	if d <= 0 || c.cfg.TickTime == 0 {
+		return
+	}
+	previous := time.Duration(c.tickTime.Swap(int64(d)))
+	if previous == d {
 		return
 	}
 	c.tickNow()
@@ -166,12 +171,24 @@ func (c *Conn) Post(s *Signal) error {
 func (c *Conn) checkBacklog() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.cause != nil {
+		return nil
+	}
 	pending := c.out.pending()
-	reads := c.cfg.Budget != nil && time.Since(c.progress) < stallTime
-	if c.cause != nil || c.count(pending) && (pending <= c.cfg.postLimit || reads) {
+	fitsBudget := c.count(pending)
+	if fitsBudget && c.mayQueue(pending) {
 		return nil
 	}
 	return &ConnError{Reason: ReasonConnectionClosed, Err: fmt.Errorf("%w: %d bytes queued", ErrOverload, pending)}
+}
+
+// mayQueue reports whether the send queue may be this long. Above postLimit, that needs a Budget to bound it, and a peer that
+// hasn't stalled. The caller holds mu.
+func (c *Conn) mayQueue(pending int) bool {
+	if pending <= c.cfg.postLimit {
+		return true
+	}
+	return c.cfg.Budget != nil && time.Since(c.progress) < stallTime
 }
 
 // stallTime is how long a peer may take to read one write (up to maxWrite bytes) before it is considered stalled.
@@ -324,12 +341,15 @@ type Stats struct {
 // Stats returns the current counters. They are not read atomically.
 func (c *Conn) Stats() Stats {
 	s := Stats{
-		BytesIn: c.bytesIn.Load(), BytesOut: c.bytesOut.Load(),
+		BytesIn:   c.bytesIn.Load(),
+		BytesOut:  c.bytesOut.Load(),
 		SignalsIn: c.signalsIn.Load(),
-		TicksIn:   c.ticksIn.Load(), TicksOut: c.ticksOut.Load(),
+		TicksIn:   c.ticksIn.Load(),
+		TicksOut:  c.ticksOut.Load(),
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s.SignalsOut, s.Pending = c.out.signals, c.out.pending()
+	s.SignalsOut = c.out.signals
+	s.Pending = c.out.pending()
 	return s
 }

@@ -151,8 +151,7 @@ func (e *encoder) exit(s *Signal, f Flags, op, payloadOp byte) (message bool) {
 		op = payloadOp
 	}
 	e.tuple(op)
-	// If From is unset, send FromName even if it is empty, because the empty atom is a valid registered name.
-	if s.Kind == KindDown && (s.FromName != "" || s.From.Node == "") {
+	if s.Kind == KindDown && s.isFromName() {
 		e.atom(s.FromName)
 	} else {
 		e.pid(s.From)
@@ -166,6 +165,10 @@ func (e *encoder) exit(s *Signal, f Flags, op, payloadOp byte) (message bool) {
 	}
 	return message
 }
+
+// isFromName reports whether a down signal names its process by FromName. If From is unset, it does so even if FromName is
+// empty, because the empty atom is a valid registered name.
+func (s *Signal) isFromName() bool { return s.FromName != "" || s.From.Node == "" }
 
 func (e *encoder) monitor(s *Signal, f Flags, op byte) {
 	e.require(f, FlagDistMonitor|FlagDistMonitorName) // like OTP, require both flags for any monitor
@@ -253,7 +256,8 @@ func (r *tupleReader) signal(op int, traced bool, s *Signal) (message bool, err 
 	switch op {
 	case opSend:
 		r.term() // unused field that once held the cookie
-		s.Kind, s.To = KindSend, r.pid()
+		s.Kind = KindSend
+		s.To = r.pid()
 		return true, nil
 	case opSendSender:
 		r.between(s, KindSend)
@@ -280,38 +284,20 @@ func (r *tupleReader) signal(op int, traced bool, s *Signal) (message bool, err 
 	case opPayloadExit2:
 		r.between(s, KindExit2)
 		return true, nil
-	case opExit, opExit2:
-		r.between(s, KindExit)
-		if op == opExit2 {
-			s.Kind = KindExit2
-		}
-		if traced {
-			r.term() // the trace token comes before the reason
-		}
+	case opExit:
+		r.exit(s, KindExit, traced)
+	case opExit2:
+		r.exit(s, KindExit2, traced)
+	case opPayloadMonitorExit:
+		r.down(s)
+		return true, nil
+	case opMonitorPExit:
+		r.down(s)
 		s.Message = r.term()
-	case opPayloadMonitorExit, opMonitorPExit:
-		s.Kind = KindDown
-		if r.IsAtom() {
-			s.FromName = r.atom()
-		} else {
-			s.From = r.pid()
-		}
-		s.To, s.Ref = r.pid(), r.ref()
-		if op == opPayloadMonitorExit {
-			return true, nil
-		}
-		s.Message = r.term()
-	case opMonitorP, opDemonitorP:
-		s.Kind, s.From = KindMonitor, r.pid()
-		if op == opDemonitorP {
-			s.Kind = KindDemonitor
-		}
-		if r.IsAtom() {
-			s.Target, s.ToName = ToName, r.atom()
-		} else {
-			s.To = r.pid()
-		}
-		s.Ref = r.ref()
+	case opMonitorP:
+		r.monitor(s, KindMonitor)
+	case opDemonitorP:
+		r.monitor(s, KindDemonitor)
 	case opLink:
 		r.between(s, KindLink)
 	case opUnlink:
@@ -347,6 +333,39 @@ func (r *tupleReader) between(s *Signal, kind Kind) {
 	s.To = r.pid()
 }
 
+// exit reads an exit signal whose reason is inside the tuple.
+func (r *tupleReader) exit(s *Signal, kind Kind, traced bool) {
+	r.between(s, kind)
+	if traced {
+		r.term() // the trace token comes before the reason
+	}
+	s.Message = r.term()
+}
+
+// down reads a down signal, except for its reason.
+func (r *tupleReader) down(s *Signal) {
+	s.Kind = KindDown
+	if r.IsAtom() {
+		s.FromName = r.atom()
+	} else {
+		s.From = r.pid()
+	}
+	s.To = r.pid()
+	s.Ref = r.ref()
+}
+
+func (r *tupleReader) monitor(s *Signal, kind Kind) {
+	s.Kind = kind
+	s.From = r.pid()
+	if r.IsAtom() {
+		s.Target = ToName
+		s.ToName = r.atom()
+	} else {
+		s.To = r.pid()
+	}
+	s.Ref = r.ref()
+}
+
 func (r *tupleReader) spawnRequest(s *Signal) error {
 	s.Kind = KindSpawnRequest
 	s.Ref = r.ref()
@@ -374,9 +393,11 @@ func (r *tupleReader) altact(s *Signal) {
 	}
 	switch {
 	case flags&altAlias != 0:
-		s.Target, s.ToAlias = ToAlias, r.ref()
+		s.Target = ToAlias
+		s.ToAlias = r.ref()
 	case flags&altName != 0:
-		s.Target, s.ToName = ToName, r.atom()
+		s.Target = ToName
+		s.ToName = r.atom()
 	default:
 		s.To = r.pid()
 	}

@@ -17,9 +17,13 @@ type dialect struct {
 
 func newDialect(r Result, cfg Config) dialect {
 	d := dialect{Result: r, terms: etf.Encoder{
-		Local: cfg.Local, NilAsUndefined: cfg.NilAsUndefined, SmallIDs: !r.Flags.Has(FlagV4NC),
-		NoRecords: !r.Flags.Has(FlagNativeRecords),
-		Peer:      r.Peer.Name, PeerCreation: r.Peer.Creation, PeerIDs: r.Peer.Flags.idRange(),
+		Local:          cfg.Local,
+		NilAsUndefined: cfg.NilAsUndefined,
+		SmallIDs:       !r.Flags.Has(FlagV4NC),
+		NoRecords:      !r.Flags.Has(FlagNativeRecords),
+		Peer:           r.Peer.Name,
+		PeerCreation:   r.Peer.Creation,
+		PeerIDs:        r.Peer.Flags.idRange(),
 	}}
 	if r.Flags.Has(FlagFragments) {
 		d.splice = cfg.fragmentSize
@@ -31,12 +35,13 @@ func newDialect(r Result, cfg Config) dialect {
 func (d *dialect) check(s *Signal) error {
 	toPID := s.Target == ToPID && s.Kind != KindSpawnRequest
 	stale := d.Peer.Creation != 0 && s.To.Creation != int64(d.Peer.Creation)
+	needsCurrentPID := s.Kind == KindExit || s.Kind == KindUnlinkID
 	switch {
 	case toPID && s.To.Node != d.Peer.Name:
 		return fmt.Errorf("the receiver is a process of %q", string(s.To.Node))
 	case s.ownSender() && s.From.Node != d.Self.Name:
 		return fmt.Errorf("the sender is a process of %q", string(s.From.Node))
-	case stale && (s.Kind == KindExit || s.Kind == KindUnlinkID):
+	case stale && needsCurrentPID:
 		return ErrStale
 	case s.Arity > math.MaxUint8:
 		return fmt.Errorf("%d arguments, more than a function can have", s.Arity)
@@ -62,9 +67,19 @@ type encoder struct {
 var encoders = sync.Pool{New: func() any { return new(encoder) }}
 
 func (e *encoder) encode(d *dialect, s *Signal) error {
+	e.prepare(d, s)
+	if err := e.appendSignal(d, s); err != nil {
+		return fmt.Errorf("%s to %s: %w", s.Kind, string(d.Peer.Name), err)
+	}
+	return nil
+}
+
+// prepare sets up an encoder from the pool for a signal to a peer.
+func (e *encoder) prepare(d *dialect, s *Signal) {
 	spliced := e.terms.Spliced
 	e.terms = d.terms
 	e.terms.Spliced = spliced
+	e.err = nil
 	e.header = &e.atoms
 	if s.Items != nil {
 		e.header = &s.Items.atoms
@@ -72,19 +87,24 @@ func (e *encoder) encode(d *dialect, s *Signal) error {
 	if d.Flags.Has(FlagDistHdrAtomCache) {
 		e.terms.Atoms = e.header
 	}
-	e.err = d.check(s)
+}
+
+// appendSignal appends the control tuple and the message, if there is one.
+func (e *encoder) appendSignal(d *dialect, s *Signal) error {
+	if err := d.check(s); err != nil {
+		return err
+	}
 	e.version(d.Flags)
-	message := e.err == nil && e.control(s, d.Flags)
+	hasMessage := e.control(s, d.Flags)
 	e.split = len(e.buf)
-	if message && e.err == nil {
-		e.version(d.Flags)
-		e.terms.SpliceFrom, e.large = d.splice, d.splice > 0
-		e.buf, e.err = e.terms.AppendTerm(e.buf, s.Message)
+	if e.err != nil || !hasMessage {
+		return e.err
 	}
-	if e.err != nil {
-		return fmt.Errorf("%s to %s: %w", s.Kind, string(d.Peer.Name), e.err)
-	}
-	return nil
+	e.version(d.Flags)
+	e.terms.SpliceFrom = d.splice
+	e.large = d.splice > 0
+	e.buf, e.err = e.terms.AppendTerm(e.buf, s.Message)
+	return e.err
 }
 
 // size returns the number of encoded bytes.
@@ -118,7 +138,8 @@ func reusable(buf []byte) []byte {
 func (e *encoder) release() {
 	clear(e.terms.Spliced)
 	e.terms.Spliced = e.terms.Spliced[:0]
-	e.buf, e.large = reusable(e.buf), false
+	e.buf = reusable(e.buf)
+	e.large = false
 	e.atoms.reset()
 	e.header = nil
 	encoders.Put(e)

@@ -108,14 +108,18 @@ func (f *fragments) latest(s *sequence, n int) *sequence {
 	var latest *sequence
 	dropped := 0
 	for _, other := range f.seqs {
+		if other.tooLarge > 0 {
+			dropped++
+			continue
+		}
 		size := len(other.data)
 		if other == s {
 			size += n
 		}
-		switch {
-		case other.tooLarge > 0:
-			dropped++
-		case size > keptBeginning && (latest == nil || other.number > latest.number):
+		if size <= keptBeginning {
+			continue
+		}
+		if latest == nil || other.number > latest.number {
 			latest = other
 		}
 	}
@@ -139,13 +143,16 @@ func (f *fragments) drop(s *sequence, data []byte, limit int) {
 // reserve makes room in s for a fragment of n bytes, and for the remaining fragments, assuming they have the same size.
 // The peer may lie about how many remain, so no more than max(maxHeadStart, len(s.data)) bytes are reserved in advance.
 func (f *fragments) reserve(s *sequence, n int) error {
-	have, old := len(s.data), cap(s.data)
+	have := len(s.data)
+	old := cap(s.data)
 	if have+n <= old {
 		return nil
 	}
-	room := min(s.next, maxHeadStart) * uint64(n)
-	size := have + max(n, int(min(room, uint64(max(maxHeadStart, have)))))
-	size = min(size, old+f.cfg.maxFragmentBytes-f.bytes)
+	announced := min(s.next, maxHeadStart) * uint64(n) // min prevents an overflow
+	trusted := uint64(max(maxHeadStart, have))
+	wanted := have + max(n, int(min(announced, trusted)))
+	allowed := old + f.cfg.maxFragmentBytes - f.bytes
+	size := min(wanted, allowed)
 	if size < have+n {
 		return fmt.Errorf("%w: more than %d bytes in incomplete fragmented messages", errLimit, f.cfg.maxFragmentBytes)
 	}

@@ -42,7 +42,9 @@ type inbox struct {
 
 func newInbox(r Result, cfg Config) *inbox {
 	return &inbox{
-		flags: r.Flags, peer: r.Peer.Name, raw: cfg.Raw,
+		flags: r.Flags,
+		peer:  r.Peer.Name,
+		raw:   cfg.Raw,
 		terms: etf.Decoder{Local: cfg.Local},
 		frags: fragments{cfg: cfg, seqs: make(map[uint64]*sequence)},
 	}
@@ -64,7 +66,8 @@ func (in *inbox) frame(b []byte, s *Signal) (whole bool, err error) {
 // header reads the header of a frame. If the frame completes a message, it returns the encoded control tuple and
 // payload, and the atoms that they refer to.
 func (in *inbox) header(b []byte) (message []byte, atoms []any, err error) {
-	in.terms.AliasFrom, in.tooLarge = 0, TooLarge{}
+	in.terms.AliasFrom = 0
+	in.tooLarge = TooLarge{}
 	if !hasHeader(in.flags) {
 		if b[0] != passThrough {
 			return nil, nil, fmt.Errorf("the first byte is %d instead of %d, which starts a frame without a distribution header", b[0], passThrough)
@@ -72,14 +75,16 @@ func (in *inbox) header(b []byte) (message []byte, atoms []any, err error) {
 		return b[1:], nil, nil
 	}
 	r := wire.NewReader(b)
-	version, kind := r.Uint8(), r.Uint8()
-	fragment := in.flags.Has(FlagFragments) && (kind == headerFragFirst || kind == headerFragNext)
-	if version != versionByte || kind != headerNormal && !fragment {
+	version := r.Uint8()
+	kind := r.Uint8()
+	if version != versionByte || !in.accepts(kind) {
 		return nil, nil, fmt.Errorf("it starts with %d, %d, which is not a distribution header", version, kind)
 	}
-	seq, id := uint64(0), uint64(1)
-	if fragment {
-		seq, id = r.Uint64(), r.Uint64()
+	var seq uint64
+	id := uint64(1) // the number of frames that are left, including this one
+	if kind != headerNormal {
+		seq = r.Uint64()
+		id = r.Uint64()
 	}
 	if kind != headerFragNext {
 		atoms = in.atoms.readRefs(&r)
@@ -89,17 +94,33 @@ func (in *inbox) header(b []byte) (message []byte, atoms []any, err error) {
 	case r.Err() != nil:
 		return nil, nil, r.Err()
 	case kind == headerFragNext:
-		m, err := in.frags.add(seq, id, data)
-		if err != nil || m == nil {
-			return nil, nil, err
-		}
-		in.terms.AliasFrom = cap(m.data) / 4 // let large binaries point into m.data instead of being copied
-		in.tooLarge = TooLarge{Size: m.tooLarge, Limit: m.limit}
-		return m.data, m.atoms, nil
+		return in.nextFragment(seq, id, data)
 	case id != 1:
 		return nil, nil, in.frags.begin(seq, id, atoms, data)
 	}
 	return data, atoms, nil
+}
+
+// accepts reports whether the peer may send this kind of distribution header.
+func (in *inbox) accepts(kind byte) bool {
+	switch kind {
+	case headerNormal:
+		return true
+	case headerFragFirst, headerFragNext:
+		return in.flags.Has(FlagFragments)
+	}
+	return false
+}
+
+// nextFragment adds a fragment to its sequence. If that completes a message, it returns the same results as header.
+func (in *inbox) nextFragment(seq, id uint64, data []byte) (message []byte, atoms []any, err error) {
+	m, err := in.frags.add(seq, id, data)
+	if err != nil || m == nil {
+		return nil, nil, err
+	}
+	in.terms.AliasFrom = cap(m.data) / 4 // let large binaries point into m.data instead of being copied
+	in.tooLarge = TooLarge{Size: m.tooLarge, Limit: m.limit}
+	return m.data, m.atoms, nil
 }
 
 // signal decodes a control tuple and its message, if any, into s. Like OTP, it ignores bytes after the last term.
@@ -134,16 +155,21 @@ func (in *inbox) signal(b []byte, atoms []any, s *Signal) error {
 		return r.Err()
 	}
 	s.Message = r.Term()
-	err = r.Err()
-	if err != nil {
-		var term any
-		raw := in.terms.Raw(rest)
-		_, exceeds := errors.AsType[*etf.ValueError](raw.Unmarshal(&term))
-		if exceeds { // the term is valid but exceeds a limit: deliver it undecoded and keep the connection open
-			s.Message, err = raw, nil
-		}
+	if r.Err() == nil {
+		return nil
 	}
-	return err
+	if raw := in.terms.Raw(rest); exceedsLimit(raw) { // deliver it undecoded and keep the connection open
+		s.Message = raw
+		return nil
+	}
+	return r.Err()
+}
+
+// exceedsLimit reports whether a term is valid, but can't be decoded because it exceeds a limit.
+func exceedsLimit(raw etf.Raw) bool {
+	var term any
+	_, exceeds := errors.AsType[*etf.ValueError](raw.Unmarshal(&term))
+	return exceeds
 }
 
 // TooLarge stands in for a received message, or the request of a gen_server call, that is larger than
@@ -162,10 +188,17 @@ func (m TooLarge) MarshalETF() (any, error) {
 // beginning reads the start of an oversized message and returns a placeholder for it. In {'$gen_call', From, Request}, only
 // Request is replaced, so that the caller can still be sent an error.
 func beginning(r *tupleReader, tooLarge TooLarge) any {
-	if r.Tuple() == 3 && r.IsAtom() && r.Atom() == "$gen_call" {
-		if from := r.Term(); r.Err() == nil {
-			return etf.Tuple{gen.Atom("$gen_call"), from, tooLarge}
-		}
+	size := r.Tuple()
+	if size != 3 || !r.IsAtom() {
+		return tooLarge
 	}
-	return tooLarge
+	tag := r.Atom()
+	if tag != "$gen_call" {
+		return tooLarge
+	}
+	from := r.Term()
+	if r.Err() != nil {
+		return tooLarge
+	}
+	return etf.Tuple{tag, from, tooLarge}
 }

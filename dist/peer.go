@@ -29,7 +29,8 @@ func ParseName(name string) (alive, host string, err error) {
 	why := ""
 	switch {
 	case len(name) > MaxName:
-		name, why = name[:32]+"...", fmt.Sprintf("longer than %d bytes", MaxName)
+		name = name[:32] + "..."
+		why = fmt.Sprintf("longer than %d bytes", MaxName)
 	case !found:
 		why = "missing @host"
 	case strings.Contains(host, "@"):

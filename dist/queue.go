@@ -61,7 +61,8 @@ func (q *queue) add(from gen.PID, e *encoder) error {
 	}
 	q.signals++
 	at := slices.IndexFunc(q.lanes, func(l *lane) bool { return l.from == from })
-	if at < 0 && (!e.large || size <= q.fragmentSize) {
+	needsFragments := e.large && size > q.fragmentSize
+	if at < 0 && !needsFragments {
 		q.frames = q.appendHeader(q.frames, frameKind{tag: headerNormal}, e.header.refs, len(e.buf))
 		q.frames = append(q.frames, e.buf...)
 		return nil
@@ -129,7 +130,8 @@ const maxWrite = 512 << 10
 func (q *queue) take() net.Buffers {
 	batch := q.batch[:0]
 	q.frames, q.spare = q.spare[:0], q.frames
-	if q.writing = len(q.spare); q.writing > 0 {
+	q.writing = len(q.spare)
+	if q.writing > 0 {
 		batch = append(batch, q.spare)
 	}
 	for q.writing < maxWrite && len(q.lanes) > 0 {
@@ -159,9 +161,11 @@ func (q *queue) takeFrame(batch net.Buffers, w *waiting) net.Buffers {
 	n := min(w.size, max(q.fragmentSize, w.first))
 	left := uint64((w.size - n + q.fragmentSize - 1) / q.fragmentSize) // fragments after this one
 	kind := frameKind{tag: headerFragNext, left: 1 + left}
-	if w.sequence == 0 && left == 0 {
+	isFirst := w.sequence == 0
+	switch {
+	case isFirst && left == 0:
 		kind.tag = headerNormal
-	} else if w.sequence == 0 {
+	case isFirst:
 		kind.tag = headerFragFirst
 		q.sequence++
 		w.sequence = q.sequence
@@ -173,13 +177,20 @@ func (q *queue) takeFrame(batch net.Buffers, w *waiting) net.Buffers {
 	w.size -= n
 	q.waiting -= n
 	q.writing += len(head) + n
+	return w.takeData(batch, n)
+}
+
+// takeData moves the next n bytes of w.parts to batch.
+func (w *waiting) takeData(batch net.Buffers, n int) net.Buffers {
 	for n > 0 {
-		part := w.parts[0][:min(n, len(w.parts[0]))]
-		batch = append(batch, part)
-		n -= len(part)
-		if w.parts[0] = w.parts[0][len(part):]; len(w.parts[0]) == 0 {
-			w.parts = w.parts[1:]
+		part := w.parts[0]
+		if len(part) > n {
+			w.parts[0] = part[n:]
+			return append(batch, part[:n])
 		}
+		batch = append(batch, part)
+		w.parts = w.parts[1:]
+		n -= len(part)
 	}
 	return batch
 }

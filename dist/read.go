@@ -28,7 +28,8 @@ const silenceChecks = 8
 // from other goroutines, but not concurrently. Serve may be called only once.
 func (c *Conn) Serve(handle func(*Signal) error) error {
 	c.mu.Lock()
-	again, p := c.served, c.phase()
+	again := c.served
+	p := c.phase()
 	c.served = true
 	c.mu.Unlock()
 	if again {
@@ -77,7 +78,7 @@ type reader struct {
 
 // receive handles signals until the connection ends, and then sends the reason to r.ended. It returns early if there is a
 // task for the caller to run. The caller must then resume the loop with receiveOn.
-func (c *Conn) receive(r *reader) (t task) {
+func (c *Conn) receive(r *reader) task {
 	for {
 		handled, err := c.handleFrames(r)
 		if err != nil {
@@ -85,7 +86,8 @@ func (c *Conn) receive(r *reader) (t task) {
 			r.ended <- err
 			return task{}
 		}
-		if t, c.first = c.first, (task{}); t.run != nil {
+		if t := c.first; t.run != nil {
+			c.first = task{}
 			c.setPolicy(byNextSender)
 			return t
 		}
@@ -181,14 +183,8 @@ func (c *Conn) fill(r *reader) error {
 		if err == nil {
 			continue
 		}
-		switch {
-		case errors.Is(err, os.ErrDeadlineExceeded):
-		case errors.Is(err, io.EOF) && r.frames.partial():
-			return closed(fmt.Errorf("%w by the peer in the middle of a frame: %w", ErrClosed, err))
-		case errors.Is(err, io.EOF):
-			return closed(fmt.Errorf("%w by the peer: %w", ErrClosed, err))
-		default:
-			return closed(fmt.Errorf("%w by the peer or the network: %w", ErrClosed, err))
+		if !errors.Is(err, os.ErrDeadlineExceeded) {
+			return r.explain(err)
 		}
 		if c.phase() == phaseOpen {
 			if err := c.checkSilence(r); err != nil {
@@ -199,6 +195,17 @@ func (c *Conn) fill(r *reader) error {
 			return err // the shutdown timed out; c.cause already holds the reason for closing
 		}
 	}
+}
+
+// explain returns the reason for closing the connection after a read has failed.
+func (r *reader) explain(err error) error {
+	switch {
+	case errors.Is(err, io.EOF) && r.frames.partial():
+		return closed(fmt.Errorf("%w by the peer in the middle of a frame: %w", ErrClosed, err))
+	case errors.Is(err, io.EOF):
+		return closed(fmt.Errorf("%w by the peer: %w", ErrClosed, err))
+	}
+	return closed(fmt.Errorf("%w by the peer or the network: %w", ErrClosed, err))
 }
 
 // read reads from the network. It may use raw system calls, but only while the watchdog's timer is running.
@@ -233,20 +240,22 @@ func (c *Conn) checkSilence(r *reader) error {
 		return err
 	}
 	if r.heard {
-		r.heard, r.silent = false, 0
+		r.heard = false
+		r.silent = 0
 		return nil
 	}
 	r.silent++
-	if r.silent < silenceChecks-1 {
-		if r.silent > silenceChecks/tickChecks {
-			c.cfg.Logger.Debug("no data or ticks received",
-				"peer", string(c.dialect.Peer.Name), "for", time.Duration(c.tickTime.Load())/silenceChecks*time.Duration(r.silent))
-		}
-		return nil
+	tickTime := time.Duration(c.tickTime.Load())
+	if r.silent >= silenceChecks-1 {
+		err := fmt.Errorf("tick timeout: nothing received for %v: the peer or the network is unresponsive, "+
+			"or the peer has a longer net_ticktime", tickTime)
+		return &ConnError{Reason: ReasonTickTimeout, Err: err}
 	}
-	return &ConnError{Reason: ReasonTickTimeout,
-		Err: fmt.Errorf("tick timeout: nothing received for %v: the peer or the network is unresponsive, "+
-			"or the peer has a longer net_ticktime", time.Duration(c.tickTime.Load()))}
+	if r.silent > silenceChecks/tickChecks {
+		silence := tickTime / silenceChecks * time.Duration(r.silent)
+		c.cfg.Logger.Debug("no data or ticks received", "peer", string(c.dialect.Peer.Name), "for", silence)
+	}
+	return nil
 }
 
 // Receiving reports whether a message has been partially received.

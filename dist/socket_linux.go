@@ -67,7 +67,9 @@ func (s *socket) usesRawCalls() bool { return s != nil && s.allowRaw && s.armed.
 func (s *socket) call(t *transfer, fd, trap uintptr, ordinary func(int, []byte) (int, error)) {
 	if s.usesRawCalls() {
 		n, _, errno := syscall.RawSyscall(trap, fd, uintptr(unsafe.Pointer(unsafe.SliceData(t.b))), uintptr(len(t.b)))
-		if t.n, t.err = int(n), nil; errno != 0 {
+		t.n = int(n)
+		t.err = nil
+		if errno != 0 {
 			t.err = errno
 		}
 	} else {

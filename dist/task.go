@@ -69,7 +69,10 @@ func (b *Backoff) active() bool {
 
 // record adds a penalty if the function has paused a receive loop for inlineLimit or longer.
 func (b *Backoff) record(delay time.Duration) {
-	for delay >= inlineLimit {
+	if delay < inlineLimit {
+		return
+	}
+	for {
 		penalty := backoffFactor * delay
 		old := b.until.Load()
 		if old != nil {
@@ -85,7 +88,8 @@ func (b *Backoff) record(delay time.Duration) {
 // start holds back the first task of a batch, so that the receive loop can run it. If more tasks follow, each of them,
 // including the first, gets its own goroutine.
 func (c *Conn) start(t task) {
-	if c.started++; c.started == 1 {
+	c.started++
+	if c.started == 1 {
 		c.first = t
 		return
 	}
@@ -105,14 +109,17 @@ func (c *Conn) startFirst() {
 func (c *Conn) receiveOn(r *reader) {
 	for {
 		c.writeGathered()
-		switch t := c.receive(r); {
-		case t.run == nil:
+		t := c.receive(r)
+		if t.run == nil { // the connection has ended
 			return
-		case t.backoff == nil:
+		}
+		if t.backoff == nil {
 			go c.receiveOn(r) // exits when the connection closes
 			t.run()
 			return
-		case !c.runInline(r, t):
+		}
+		ownsLoop := c.runInline(r, t)
+		if !ownsLoop {
 			return
 		}
 	}
@@ -127,7 +134,8 @@ func (c *Conn) runInline(r *reader, t task) (ownsLoop bool) {
 	id := w.begin(t.backoff)
 	returned := false
 	defer func() {
-		if ownsLoop = w.end(id); ownsLoop && !returned { // the task has called runtime.Goexit
+		ownsLoop = w.end(id)
+		if ownsLoop && !returned { // the task has called runtime.Goexit
 			go c.receiveOn(r) // exits when the connection closes
 		}
 	}()
@@ -158,9 +166,11 @@ func (w *watchdog) begin(b *Backoff) (id uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.last++
-	w.running, w.began = b, time.Now()
+	w.running = b
+	w.began = time.Now()
+	wasArmed := w.armed.Swap(true)
 	switch {
-	case w.armed.Swap(true):
+	case wasArmed:
 	case w.timer == nil:
 		w.timer = time.AfterFunc(inlineLimit, w.fire)
 	default:
@@ -204,13 +214,15 @@ func (w *watchdog) check() (ownsLoop bool) {
 	}
 	idle := w.running == nil && w.last == w.checked
 	w.checked = w.last
-	if ownsLoop = next <= 0; ownsLoop {
+	switch {
+	case next <= 0:
 		w.resume()
-	}
-	if ownsLoop || idle {
 		w.armed.Store(false)
-	} else {
+		return true
+	case idle:
+		w.armed.Store(false)
+	default:
 		w.timer.Reset(next)
 	}
-	return ownsLoop
+	return false
 }

@@ -30,13 +30,19 @@ func (r *tupleReader) token() *Token {
 	if len(t) != 5 || r.Offset()-at > maxToken {
 		return nil
 	}
-	flags, hasFlags := t[0].(int64)
-	serial, hasSerial := t[2].(int64)
-	last, hasLast := t[4].(int64)
-	if !hasFlags || !hasSerial || !hasLast || min(flags, serial, last) < 0 || max(flags, serial, last) > maxCount {
+	flags, hasFlags := tokenCount(t[0])
+	serial, hasSerial := tokenCount(t[2])
+	last, hasLast := tokenCount(t[4])
+	if !hasFlags || !hasSerial || !hasLast {
 		return nil
 	}
 	return &Token{Flags: flags, Label: t[1], Serial: serial, Last: last}
+}
+
+// tokenCount returns an integer of a token, and whether it is valid.
+func tokenCount(term any) (int64, bool) {
+	n, ok := term.(int64)
+	return n, ok && n >= 0 && n <= maxCount
 }
 
 // traced reports whether s should be sent with its trace token. A token must include the sender's pid, which the BEAM uses
@@ -45,8 +51,13 @@ func (s *Signal) traced(f Flags) bool {
 	if s.Token == nil || s.From.Node == "" {
 		return false
 	}
-	small, isNumber := s.Token.Label.(int64)
-	return f.Has(FlagBigSeqtraceLabels) || isNumber && small >= -1<<27 && small < 1<<27
+	return f.Has(FlagBigSeqtraceLabels) || isSmallLabel(s.Token.Label)
+}
+
+// isSmallLabel reports whether a label is an integer of 28 bits, which every peer can represent.
+func isSmallLabel(label any) bool {
+	n, ok := label.(int64)
+	return ok && n >= -1<<27 && n < 1<<27
 }
 
 // token appends the trace token of s, if one is to be sent, and switches to the traced variant of the operation code. A

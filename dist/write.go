@@ -35,6 +35,29 @@ const gatherSize = 32 << 10
 // several waiting senders may have been woken at once and would otherwise overfill it.
 func (c *Conn) enqueue(from gen.PID, e *encoder, w waiter) error {
 	c.mu.Lock()
+	if err := c.addToQueue(from, e, w); err != nil {
+		c.mu.Unlock()
+		return err
+	}
+	if c.writing || c.isGathering() {
+		c.mu.Unlock()
+		return nil
+	}
+	c.writing = true
+	if c.policy != byNextSender {
+		c.mu.Unlock()
+		c.handOver()
+		return nil
+	}
+	c.policy = byWriteLoop
+	c.mu.Unlock()
+	c.writeNow()
+	return nil
+}
+
+// addToQueue waits for room as w describes, and then queues an encoded signal. The caller holds mu, which is released while
+// waiting.
+func (c *Conn) addToQueue(from gen.PID, e *encoder, w waiter) error {
 	if w.ctx != nil && c.full() {
 		if w.begin != nil {
 			c.mu.Unlock()
@@ -42,39 +65,24 @@ func (c *Conn) enqueue(from gen.PID, e *encoder, w waiter) error {
 			c.mu.Lock()
 		}
 		if err := c.awaitRoom(w.ctx); err != nil {
-			c.mu.Unlock()
 			return err
 		}
 	}
 	if c.cause != nil {
-		defer c.mu.Unlock()
 		return fmt.Errorf("send to %s: %w: %w", string(c.dialect.Peer.Name), ErrClosed, c.cause)
 	}
 	wasFull := c.full()
 	if err := c.out.add(from, e); err != nil {
-		c.mu.Unlock()
 		return err
 	}
 	if !wasFull && c.full() {
 		c.progress = time.Now()
 	}
-	if c.writing || c.policy == byReceiveLoop && c.out.pending() <= gatherSize {
-		c.mu.Unlock()
-		return nil
-	}
-	c.writing = true
-	now := c.policy == byNextSender
-	if now {
-		c.policy = byWriteLoop
-	}
-	c.mu.Unlock()
-	if now {
-		c.writeNow()
-	} else {
-		c.handOver()
-	}
 	return nil
 }
+
+// isGathering reports whether the queued signals may wait until the receive loop has handled its batch. The caller holds mu.
+func (c *Conn) isGathering() bool { return c.policy == byReceiveLoop && c.out.pending() <= gatherSize }
 
 // becomeWriter makes the caller the writer if there is none and the queue is not empty. The caller holds mu.
 func (c *Conn) becomeWriter() bool {
@@ -122,7 +130,8 @@ func (c *Conn) writeNow() {
 	c.mu.Unlock()
 	n := c.socket.write(c.batch[0])
 	c.bytesOut.Add(uint64(n))
-	if c.batch[0] = c.batch[0][n:]; len(c.batch[0]) > 0 {
+	c.batch[0] = c.batch[0][n:]
+	if len(c.batch[0]) > 0 {
 		c.handOver() // the write loop writes the rest, and reports any error
 		return
 	}
@@ -180,7 +189,8 @@ func (c *Conn) writeLoop() {
 // open. If a write fails, the connection ends with the given reason. The caller gives up its role as the writer.
 func (c *Conn) flush(reason gen.Atom) bool {
 	for {
-		if p, ok := c.nextBatch(); !ok {
+		p, ok := c.nextBatch()
+		if !ok {
 			if p == phaseClosing {
 				c.halfClose()
 			}
@@ -220,20 +230,29 @@ func (c *Conn) tick(silent bool) bool {
 	idle := c.out.signals == c.signalsAtTick
 	c.signalsAtTick = c.out.signals
 	c.out.shrink()
-	if c.phase() == phaseOpen && (idle || silent && !c.dialect.Flags.Has(FlagPublished)) {
+	mayAwaitTick := silent && !c.dialect.Flags.Has(FlagPublished)
+	isDue := idle || mayAwaitTick
+	if isDue && c.phase() == phaseOpen {
 		c.out.addTick()
 		c.ticksOut.Add(1)
 	}
 	write := c.becomeWriter()
 	c.mu.Unlock()
-	return !write || c.flush(ReasonTickFailed)
+	if !write {
+		return true
+	}
+	return c.flush(ReasonTickFailed)
 }
 
 // halfClose closes the write side of the connection once everything has been written. The peer reads the remaining data and
 // closes its own side, which ends our receive loop. If half-closing is not supported, the socket is closed completely.
 func (c *Conn) halfClose() {
-	if h, ok := c.nc.(interface{ CloseWrite() error }); ok && h.CloseWrite() == nil {
+	h, ok := c.nc.(interface{ CloseWrite() error })
+	if !ok {
+		c.closeSocket()
 		return
 	}
-	c.closeSocket()
+	if err := h.CloseWrite(); err != nil {
+		c.closeSocket()
+	}
 }

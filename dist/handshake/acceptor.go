@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strings"
 	"time"
 
 	"ergo.services/ergo/gen"
@@ -97,17 +96,12 @@ func (a *Acceptor) readName(s *session) dist.Hello {
 		s.fail(ErrMalformed, err, "the peer is not an Erlang node")
 		return peer
 	}
-	alive, host, found := strings.Cut(string(peer.Name), "@")
-	if peer.Flags.Has(dist.FlagNameMe) {
-		found = !found // a peer that asks for a name sends only its host, without an @
-		alive, host = "x", alive
+	if !hasFormOfName(peer) {
+		const expected = "expected alive@host, or only the host from a node that asks for a name: "
+		s.fail(ErrMalformed, dist.NameError(expected+printable(peer.Name)), "")
+		return peer
 	}
-	if !found || alive == "" || host == "" || strings.Contains(host, "@") || len(peer.Name) > dist.MaxName {
-		s.fail(
-			ErrMalformed,
-			dist.NameError("expected alive@host, or only the host from a node that asks for a name: "+printable(peer.Name)), "",
-		)
-	} else if !peer.Flags.Has(dist.FlagNameMe) {
+	if !peer.Flags.Has(dist.FlagNameMe) {
 		s.peer = printable(peer.Name)
 	}
 	return peer
@@ -188,7 +182,8 @@ func (a *Acceptor) rename(host gen.Atom) (gen.Atom, uint32) {
 // connection.
 func confirmTakeover(s *session) {
 	const declined = "the peer keeps the old connection"
-	switch status, _, _, err := parseStatus(s.receive("ask about the old connection", declined)); {
+	status, _, _, err := parseStatus(s.receive("ask about the old connection", declined))
+	switch {
 	case err != nil:
 		s.fail(ErrMalformed, err, "")
 	case status == statusFalse:

@@ -120,6 +120,7 @@ func (s *session) failIO(err error, hangup string) {
 		return
 	}
 	_, plain := errors.AsType[tls.RecordHeaderError](err)
+	peerHungUp := errors.Is(err, io.EOF) || syserr.Is(err, syscall.ECONNRESET)
 	switch {
 	case s.ctx.Err() != nil:
 		s.fail(nil, contextError(s.ctx), "")
@@ -130,7 +131,7 @@ func (s *session) failIO(err error, hangup string) {
 			"the network is dropping packets, or another program is using the port", s.timeout))
 	case errors.Is(err, net.ErrClosed):
 		s.fail(dist.ErrClosed, nil, "")
-	case s.checked && (errors.Is(err, io.EOF) || syserr.Is(err, syscall.ECONNRESET)):
+	case s.checked && peerHungUp:
 		s.fail(ErrCookie, nil, "the peer closed the connection: "+s.peer+otherCookie)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.ErrClosedPipe),
 		syserr.Is(err, syscall.ECONNRESET, syscall.EPIPE):

@@ -67,7 +67,8 @@ func (s *session) try(step, hangup string, f func() error) {
 		err = nil // let f fail instead, because its error shows which side closed the connection
 	}
 	// Check ctx only now: if it was canceled earlier, SetDeadline has overwritten the deadline that would interrupt f.
-	if err = cmp.Or(err, s.ctx.Err()); err == nil {
+	err = cmp.Or(err, s.ctx.Err())
+	if err == nil {
 		err = f()
 	}
 	if err != nil {
@@ -92,8 +93,7 @@ func (s *session) receive(step string, hangup string) (packet []byte) {
 			return err
 		}
 		size := binary.BigEndian.Uint32(prefix[:])
-		// Detect TLS: a record starts with its type (22 for a handshake, 21 for an alert) and the major version, 3.
-		if s.prefix == 2 && (size == 22<<8|3 || size == 21<<8|3) {
+		if s.prefix == 2 && startsTLSRecord(size) {
 			return &Error{
 				Kind: ErrTLS,
 				Hint: "the peer uses TLS, but this node doesn't: use TLS on both nodes, or on neither",
@@ -117,6 +117,13 @@ func (s *session) receive(step string, hangup string) (packet []byte) {
 		return nil
 	}
 	return packet
+}
+
+// startsTLSRecord reports whether the two bytes that were read as a length are the start of a TLS record: its type, and the
+// major version.
+func startsTLSRecord(twoBytes uint32) bool {
+	const alert, handshake, version = 21, 22, 3
+	return twoBytes == handshake<<8|version || twoBytes == alert<<8|version
 }
 
 const tlsHint = "the peer probably doesn't use TLS: use TLS on both nodes, or on neither"

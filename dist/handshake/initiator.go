@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strings"
 	"time"
 
 	"gonode/dist"
@@ -65,12 +64,14 @@ func (i *Initiator) check(s *session) {
 	if i.Cookie == "" {
 		s.fail(ErrCookie, nil, noCookie)
 	}
-	if !i.wantsName() {
-		if _, _, err := dist.ParseName(string(i.Self.Name)); err != nil {
-			s.fail(nil, err, "")
+	if i.wantsName() {
+		if !hasFormOfName(i.Self) {
+			s.fail(nil, dist.NameError("expected only the host, since the node asks for a name: "+printable(i.Self.Name)), "")
 		}
-	} else if host := string(i.Self.Name); host == "" || strings.Contains(host, "@") || len(host) > dist.MaxName {
-		s.fail(nil, dist.NameError("expected only the host, since the node asks for a name: "+printable(i.Self.Name)), "")
+		return
+	}
+	if _, _, err := dist.ParseName(string(i.Self.Name)); err != nil {
+		s.fail(nil, err, "")
 	}
 }
 

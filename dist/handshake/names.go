@@ -11,18 +11,38 @@ import (
 	"gonode/dist"
 )
 
+// hasFormOfName reports whether h.Name has the form alive@host, or is only a host if the node asks for a name. Unlike
+// dist.ParseName, it doesn't check the characters.
+func hasFormOfName(h dist.Hello) bool {
+	name := string(h.Name)
+	if len(name) > dist.MaxName {
+		return false
+	}
+	if h.Flags.Has(dist.FlagNameMe) {
+		return isNamePart(name)
+	}
+	alive, host, _ := strings.Cut(name, "@")
+	return isNamePart(alive) && isNamePart(host)
+}
+
+func isNamePart(s string) bool { return s != "" && !strings.Contains(s, "@") }
+
 // misnamed fails the handshake because the peer's own name differs from the name that was dialed.
 func (s *session) misnamed(dialed, own gen.Atom) {
 	same, hint := compareNames(string(dialed), string(own), s.isLocal())
 	s.fail(ErrName, fmt.Errorf("the node identifies itself as %s", printable(own)), hint)
-	s.err.Other, s.err.Same = string(own), same
+	s.err.Other = string(own)
+	s.err.Same = same
 }
 
 // isLocal reports whether both ends of the connection are on this host.
 func (s *session) isLocal() bool {
 	remote, ok := s.conn.RemoteAddr().(*net.TCPAddr)
+	if !ok || remote.IP.IsLoopback() {
+		return true
+	}
 	local, _ := s.conn.LocalAddr().(*net.TCPAddr)
-	return !ok || remote.IP.IsLoopback() || local != nil && local.IP.Equal(remote.IP)
+	return local != nil && local.IP.Equal(remote.IP)
 }
 
 // compareNames reports whether the dialed name and the peer's own name refer to the same node, and returns a hint for the
@@ -53,6 +73,8 @@ func isAddress(host string) bool {
 }
 
 func isLoopback(host string) bool {
-	ip, err := netip.ParseAddr(host)
-	return err == nil && ip.IsLoopback() || host == "localhost" || strings.HasPrefix(host, "localhost.")
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return ip.IsLoopback()
+	}
+	return host == "localhost" || strings.HasPrefix(host, "localhost.")
 }

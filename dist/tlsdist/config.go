@@ -163,7 +163,10 @@ func (t *TLS) Expires() time.Time {
 func (id *identity) expires() time.Time {
 	var first time.Time
 	for _, r := range []*role{id.client, id.server} {
-		if r.leaf != nil && (first.IsZero() || r.leaf.NotAfter.Before(first)) {
+		if r.leaf == nil {
+			continue
+		}
+		if first.IsZero() || r.leaf.NotAfter.Before(first) {
 			first = r.leaf.NotAfter
 		}
 	}
@@ -201,7 +204,9 @@ func (c Config) options(read func(string) ([]byte, error)) (client, server optio
 		o.certfile = c.CertFile
 		o.keyfile = c.KeyFile
 		o.cacertfile = c.CAFile
-		o.verify, o.required, o.requiredIsSet = true, true, true
+		o.verify = true
+		o.required = true
+		o.requiredIsSet = true
 		return o, o, nil
 	}
 	if c.CertFile+c.KeyFile+c.CAFile != "" {
@@ -230,28 +235,15 @@ func isEncrypted(data []byte) bool {
 // newRole creates a role from o, loading its certificate, key and CA files.
 func newRole(o options, read func(string) ([]byte, error)) (*role, error) {
 	r := &role{options: o, config: &tls.Config{
-		MinVersion: o.oldest, MaxVersion: o.newest,
+		MinVersion:             o.oldest,
+		MaxVersion:             o.newest,
 		CipherSuites:           o.ciphers,
 		SessionTicketsDisabled: true, // Erlang nodes that use kernel TLS don't expect session tickets
 		InsecureSkipVerify:     true, // role.check verifies the peer by Erlang's rules
 	}}
-	if o.verify && o.cacertfile == "" {
-		return nil, errors.New("no CA file is set for verifying other nodes: specify one, such as " +
-			`{cacertfile, "ca.pem"}. To skip verification, as Erlang did by default until OTP 25, use {verify, verify_none}`)
-	}
-	var authorities []byte
-	if o.cacertfile != "" {
-		var err error
-		authorities, err = read(o.cacertfile)
-		if err != nil && o.verify {
-			return nil, err
-		}
-	}
-	if o.verify {
-		r.authorities = x509.NewCertPool()
-		if !r.authorities.AppendCertsFromPEM(authorities) {
-			return nil, fmt.Errorf("%s contains no valid certificate in PEM format", o.cacertfile)
-		}
+	caFile, err := r.loadAuthorities(read)
+	if err != nil {
+		return nil, err
 	}
 	if o.certfile == "" {
 		if o.keyfile != "" {
@@ -259,28 +251,60 @@ func newRole(o options, read func(string) ([]byte, error)) (*role, error) {
 		}
 		return r, nil
 	}
-	o.keyfile = cmp.Or(o.keyfile, o.certfile)
-	cert, err := read(o.certfile)
+	pair, err := loadKeyPair(o.certfile, cmp.Or(o.keyfile, o.certfile), read)
 	if err != nil {
 		return nil, err
 	}
-	key, err := read(o.keyfile)
+	pair.Certificate = completeChain(pair.Certificate, caFile)
+	r.leaf = pair.Leaf
+	r.config.Certificates = []tls.Certificate{pair}
+	return r, nil
+}
+
+// loadAuthorities returns the contents of the CA file. If the role verifies its peers, the file is required, and
+// r.authorities is set.
+func (r *role) loadAuthorities(read func(string) ([]byte, error)) ([]byte, error) {
+	if r.cacertfile == "" {
+		if r.verify {
+			return nil, errors.New("no CA file is set for verifying other nodes: specify one, such as " +
+				`{cacertfile, "ca.pem"}. To skip verification, as Erlang did by default until OTP 25, use {verify, verify_none}`)
+		}
+		return nil, nil
+	}
+	file, err := read(r.cacertfile)
+	if !r.verify {
+		return file, nil // the file only completes our own chain, so it may be missing
+	}
 	if err != nil {
 		return nil, err
+	}
+	r.authorities = x509.NewCertPool()
+	if !r.authorities.AppendCertsFromPEM(file) {
+		return nil, fmt.Errorf("%s contains no valid certificate in PEM format", r.cacertfile)
+	}
+	return file, nil
+}
+
+func loadKeyPair(certfile, keyfile string, read func(string) ([]byte, error)) (tls.Certificate, error) {
+	cert, err := read(certfile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := read(keyfile)
+	if err != nil {
+		return tls.Certificate{}, err
 	}
 	if isEncrypted(key) {
-		return nil, fmt.Errorf(
+		return tls.Certificate{}, fmt.Errorf(
 			"the key in %s is encrypted with a password: create an unencrypted copy: openssl pkey -in %[1]s -out FILE",
-			o.keyfile,
+			keyfile,
 		)
 	}
 	pair, err := tls.X509KeyPair(cert, key)
 	if err != nil {
-		return nil, fmt.Errorf("certificate %s and key %s: %w", o.certfile, o.keyfile, err)
+		return tls.Certificate{}, fmt.Errorf("certificate %s and key %s: %w", certfile, keyfile, err)
 	}
-	pair.Certificate = completeChain(pair.Certificate, authorities)
-	r.leaf, r.config.Certificates = pair.Leaf, []tls.Certificate{pair}
-	return r, nil
+	return pair, nil
 }
 
 // maxChain is the maximum number of certificates that a node sends.

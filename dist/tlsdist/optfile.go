@@ -42,17 +42,10 @@ var errForm = errors.New("want [{server, [{certfile, \"...\"}, ...]}, {client, [
 
 // parseOptions parses a file for Erlang's -ssl_dist_optfile. An invalid option results in an *input.LineError.
 func parseOptions(data []byte) (client, server options, err error) {
-	client, server = defaults(), defaults()
+	client = defaults()
 	client.verify = true
-	text := input.Text(data)
-	if !utf8.ValidString(text) { // like Erlang, fall back to Latin-1
-		chars := make([]rune, len(text))
-		for i := range chars {
-			chars[i] = rune(text[i])
-		}
-		text = string(chars)
-	}
-	text = evaluate(text)
+	server = defaults()
+	text := evaluate(decode(data))
 	term, err := etf.ParseText(text)
 	if wrong, ok := errors.AsType[*etf.SyntaxError](err); ok {
 		return client, server, &input.LineError{Line: wrong.Line, Problem: "syntax error: " + wrong.What}
@@ -61,38 +54,60 @@ func parseOptions(data []byte) (client, server options, err error) {
 	if !ok {
 		return client, server, errForm
 	}
+	byRole := map[gen.Atom]*options{"client": &client, "server": &server}
 	var unsupported []string
 	for _, r := range roles {
-		name, list, ok := pair(r)
-		all, isList := list.(etf.List)
-		o := map[gen.Atom]*options{"client": &client, "server": &server}[name]
-		if !ok || !isList || o == nil {
+		name, value, _ := pair(r)
+		list, isList := value.(etf.List)
+		o := byRole[name]
+		if o == nil || !isList {
 			return client, server, errForm
 		}
-		for _, option := range all {
-			key, value, ok := pair(option)
-			if !ok {
-				key = gen.Atom(etf.FormatLimit(option, 60))
-			}
-			line := lineOf(text, string(name), string(key))
-			if why := refusal(string(name), key, value); why != "" {
-				o.refused = append(o.refused, fmt.Sprintf("%s option %s (line %d): %s", string(name), string(key), line, why))
-			}
-			switch err := o.set(key, value); {
-			case err == errUnsupported:
-				unsupported = append(unsupported, fmt.Sprintf("%s of %s (line %d)", string(key), string(name), line))
-			case err != nil:
-				return client, server, &input.LineError{
-					Line:    line,
-					Problem: fmt.Sprintf("%s option %s: %v", string(name), string(key), err),
-				}
-			}
+		skipped, err := o.setAll(string(name), list, text)
+		if err != nil {
+			return client, server, err
 		}
+		unsupported = append(unsupported, skipped...)
 	}
 	if unsupported != nil {
 		return client, server, fmt.Errorf("options not supported: %s: remove them from a copy of the file", strings.Join(unsupported, ", "))
 	}
 	return client, server, nil
+}
+
+// decode returns the text of a file. Like Erlang, it falls back to Latin-1.
+func decode(data []byte) string {
+	text := input.Text(data)
+	if utf8.ValidString(text) {
+		return text
+	}
+	chars := make([]rune, len(text))
+	for i := range chars {
+		chars[i] = rune(text[i])
+	}
+	return string(chars)
+}
+
+// setAll stores the options of a role, and returns a description of each unsupported one. text is the whole file.
+func (o *options) setAll(role string, list etf.List, text string) (unsupported []string, err error) {
+	for _, option := range list {
+		key, value, ok := pair(option)
+		if !ok {
+			key = gen.Atom(etf.FormatLimit(option, 60))
+		}
+		line := lineOf(text, role, string(key))
+		if why := refusal(role, key, value); why != "" {
+			o.refused = append(o.refused, fmt.Sprintf("%s option %s (line %d): %s", role, string(key), line, why))
+		}
+		err := o.set(key, value)
+		switch {
+		case err == errUnsupported:
+			unsupported = append(unsupported, fmt.Sprintf("%s of %s (line %d)", string(key), role, line))
+		case err != nil:
+			return nil, &input.LineError{Line: line, Problem: fmt.Sprintf("%s option %s: %v", role, string(key), err)}
+		}
+	}
+	return unsupported, nil
 }
 
 // lineOf returns the number of the line that sets a role's option.
@@ -142,15 +157,18 @@ var errUnsupported = errors.New("unsupported option")
 
 // set parses and stores the value of an option.
 func (o *options) set(name gen.Atom, value any) error {
-	field := map[gen.Atom]any{
-		"certfile": &o.certfile, "keyfile": &o.keyfile, "cacertfile": &o.cacertfile, "fail_if_no_peer_cert": &o.required,
-		"depth": &o.depth,
-	}[name]
-	if field != nil {
-		o.requiredIsSet = o.requiredIsSet || field == &o.required
-		return etf.Convert(value, field)
-	}
 	switch name {
+	case "certfile":
+		return etf.Convert(value, &o.certfile)
+	case "keyfile":
+		return etf.Convert(value, &o.keyfile)
+	case "cacertfile":
+		return etf.Convert(value, &o.cacertfile)
+	case "depth":
+		return etf.Convert(value, &o.depth)
+	case "fail_if_no_peer_cert":
+		o.requiredIsSet = true
+		return etf.Convert(value, &o.required)
 	case "verify":
 		o.verify = value == gen.Atom("verify_peer")
 		if !o.verify && value != gen.Atom("verify_none") {
@@ -159,7 +177,8 @@ func (o *options) set(name gen.Atom, value any) error {
 	case "versions":
 		return o.setVersions(value)
 	case "server_name_indication":
-		if o.noSNI = value == gen.Atom("disable"); !o.noSNI {
+		o.noSNI = value == gen.Atom("disable")
+		if !o.noSNI {
 			return etf.Convert(value, &o.sni)
 		}
 	case "certs_keys":
@@ -258,6 +277,7 @@ func (o *options) setVersions(value any) error {
 	if versions == nil {
 		return errors.New("want a list such as ['tlsv1.3', 'tlsv1.2']")
 	}
-	o.oldest, o.newest = slices.Min(versions), slices.Max(versions)
+	o.oldest = slices.Min(versions)
+	o.newest = slices.Max(versions)
 	return nil
 }

@@ -19,7 +19,10 @@ var misplaced = map[string]map[gen.Atom]int{
 // refusal returns a warning if Erlang nodes reject the option in the given role, and "" otherwise.
 func refusal(role string, name gen.Atom, value any) string {
 	since, isMisplaced := misplaced[role][name]
-	if !isMisplaced || name == "fail_if_no_peer_cert" && value == gen.Atom("false") {
+	if !isMisplaced {
+		return ""
+	}
+	if name == "fail_if_no_peer_cert" && value == gen.Atom("false") {
 		return ""
 	}
 	releases := "Erlang nodes"

@@ -87,8 +87,10 @@ const usageRemedy = "issue it with the extended key usages serverAuth and client
 // hasName reports whether a certificate is valid for a host. Like OTP 25 and earlier, it accepts an IP address that is
 // listed as a DNS name, and falls back to the common name if the certificate has no alternative names.
 func hasName(cert *x509.Certificate, host string) bool {
-	return cert.VerifyHostname(host) == nil || slices.Contains(cert.DNSNames, host) ||
-		hasOnlyCommonName(cert) && strings.EqualFold(cert.Subject.CommonName, host)
+	if cert.VerifyHostname(host) == nil || slices.Contains(cert.DNSNames, host) {
+		return true
+	}
+	return hasOnlyCommonName(cert) && strings.EqualFold(cert.Subject.CommonName, host)
 }
 
 func hasOnlyCommonName(cert *x509.Certificate) bool {
@@ -115,23 +117,42 @@ func (r *role) flaw(usage x509.ExtKeyUsage, name string) error {
 	if r.leaf == nil {
 		return errors.New("this node has no certificate")
 	}
-	usages := r.leaf.ExtKeyUsage
-	ip := net.ParseIP(name)
-	isName := func(s string) bool { return strings.EqualFold(s, name) }
 	switch {
 	case time.Now().After(r.leaf.NotAfter):
 		return fmt.Errorf("the certificate of this node expired at %s", r.leaf.NotAfter.Format(time.RFC3339))
-	case usages != nil && !slices.Contains(usages, usage) && !slices.Contains(usages, x509.ExtKeyUsageAny):
+	case !allowsUsage(r.leaf, usage):
 		return errors.New("the certificate of this node lacks a key usage: " + usageRemedy)
-	case name != "" && !hasName(r.leaf, name):
+	case name == "":
+		return nil
+	}
+	return r.nameFlaw(name)
+}
+
+// allowsUsage reports whether a certificate has an extended key usage. One that lists none has them all.
+func allowsUsage(cert *x509.Certificate, usage x509.ExtKeyUsage) bool {
+	usages := cert.ExtKeyUsage
+	return usages == nil || slices.Contains(usages, usage) || slices.Contains(usages, x509.ExtKeyUsageAny)
+}
+
+// nameFlaw returns the reason why some OTP release won't accept the certificate of this node for name, or nil.
+func (r *role) nameFlaw(name string) error {
+	if !hasName(r.leaf, name) {
 		return fmt.Errorf("the certificate of this node is valid for %s, not for %s", namesIn(r.leaf), name)
-	case name != "" && hasOnlyCommonName(r.leaf):
+	}
+	if hasOnlyCommonName(r.leaf) {
 		return fmt.Errorf("the certificate of this node has only a common name, which OTP 26 and later ignore: add the name DNS:%s", name)
-	case name != "" && ip == nil && !r.wildcards && !slices.ContainsFunc(r.leaf.DNSNames, isName):
+	}
+	if net.ParseIP(name) != nil {
+		hasBothForms := r.leaf.VerifyHostname(name) == nil && slices.Contains(r.leaf.DNSNames, name)
+		if !hasBothForms {
+			return fmt.Errorf("the certificate of this node needs two names: IP:%s for OTP 26 and later, DNS:%s for earlier releases", name, name)
+		}
+		return nil
+	}
+	isListed := slices.ContainsFunc(r.leaf.DNSNames, func(listed string) bool { return strings.EqualFold(listed, name) })
+	if !isListed && !r.wildcards {
 		return fmt.Errorf("the certificate of this node has %s only as a wildcard, which Erlang nodes accept only with "+
 			"customize_hostname_check", name)
-	case ip != nil && (r.leaf.VerifyHostname(name) != nil || !slices.Contains(r.leaf.DNSNames, name)):
-		return fmt.Errorf("the certificate of this node needs two names: IP:%s for OTP 26 and later, DNS:%s for earlier releases", name, name)
 	}
 	return nil
 }
