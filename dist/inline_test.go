@@ -400,3 +400,24 @@ func serveInline(t *testing.T, address string) {
 	})
 	require.ErrorIs(t, err, ErrClosed)
 }
+
+// The caller of Go may have work that only the function ends, so the function runs even if its signal is the last one.
+func TestHeldBackFunctionRunsIfHandlerFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		na, nb := net.Pipe()
+		ra, rb := helloPair(Visible)
+		sender := serve(na, ra, Config{TickTime: -1})
+		require.NoError(t, sender.Send(ctx, message(1, 2, int64(0))))
+
+		var ran atomic.Bool
+		receiver := NewConn(nb, rb, Config{TickTime: -1})
+		err := receiver.Serve(func(*Signal) error {
+			receiver.Go(func() { ran.Store(true) })
+			return io.ErrNoProgress
+		})
+		require.ErrorIs(t, err, io.ErrNoProgress)
+		<-sender.ended
+		synctest.Wait()
+		require.True(t, ran.Load())
+	})
+}
