@@ -21,7 +21,8 @@ type adapter struct {
 
 // adapterOf returns the adapter for a struct, or nil if there is none.
 func adapterOf(t reflect.Type) *adapter {
-	for _, adapt := range []func(reflect.Type) *adapter{adaptURL, adaptProtoTime, adaptOpaqueMessage, adaptOption, adaptColumn} {
+	adapts := []func(reflect.Type) *adapter{adaptURL, adaptProtoTime, adaptOpaqueMessage, adaptOption, adaptColumn}
+	for _, adapt := range adapts {
 		if a := adapt(t); a != nil {
 			return a
 		}
@@ -47,30 +48,49 @@ func (a *adapter) decoder(fields decodeFunc) decodeFunc {
 func storeTerm(store func(v reflect.Value, term any) error) decodeFunc {
 	return func(r *Reader, v reflect.Value) error {
 		term := r.Term()
-		if r.in.Err() == nil && store(v, term) != nil {
+		if r.in.Err() != nil {
+			return nil
+		}
+		if err := store(v, term); err != nil {
 			return r.misfit(term, v.Type())
 		}
 		return nil
 	}
 }
 
-// present adds one nanosecond to a zero time.Time, which would otherwise be encoded as nil even though it isn't NULL. The
-// nanosecond is lost at Elixir's microsecond precision. Other values are returned unchanged.
+// present applies presentTime to a time.Time. Other values are returned unchanged.
 func present(value any) any {
 	if at, ok := value.(time.Time); ok && at.IsZero() {
-		return at.Add(time.Nanosecond)
+		return presentTime(at)
 	}
 	return value
+}
+
+// presentTime adds one nanosecond to a zero time.Time, which would otherwise be encoded as nil even though it isn't NULL.
+// The nanosecond is lost at Elixir's microsecond precision.
+func presentTime(at time.Time) time.Time {
+	if at.IsZero() {
+		return at.Add(time.Nanosecond)
+	}
+	return at
 }
 
 // instantOf returns the time of a DateTime, a NaiveDateTime or a Date, or of the equivalent ISO 8601 string.
 func instantOf(term any) (at time.Time, err error) {
 	err = Convert(term, &at)
-	m, _ := term.(Map)
-	if _, isText := Text(term); m.module() == moduleTime || isText && at.Year() <= 0 {
+	if isOnlyTime(term, at) {
 		return at, errors.New("a Time has no date")
 	}
 	return at, err
+}
+
+// isOnlyTime reports whether a term that was decoded to at is a time of day.
+func isOnlyTime(term any, at time.Time) bool {
+	if m, isMap := term.(Map); isMap {
+		return m.module() == moduleTime
+	}
+	_, isText := Text(term)
+	return isText && at.Year() <= 0
 }
 
 // hasJSON reports whether t converts itself to and from JSON.
@@ -81,8 +101,10 @@ func hasJSON(t reflect.Type) bool {
 // adaptOption adapts a type such as mo.Option[T], which has the method Get() (T, bool) and no exported fields.
 func adaptOption(t reflect.Type) *adapter {
 	get, ok := t.MethodByName("Get")
-	if !ok || get.Type.NumIn() != 1 || get.Type.NumOut() != 2 || get.Type.Out(1).Kind() != reflect.Bool ||
-		!hasJSON(t) || hasField(t, reflect.StructField.IsExported) {
+	if !ok || !returnsValueAndBool(get.Type) {
+		return nil
+	}
+	if !hasJSON(t) || hasField(t, reflect.StructField.IsExported) {
 		return nil
 	}
 	elem := get.Type.Out(0)
@@ -93,8 +115,9 @@ func adaptOption(t reflect.Type) *adapter {
 		}
 		return present(out[0].Interface()), nil
 	}
-	decode, set := lazyDecoder(elem), optionSetter(t, get)
-	return &adapter{as: elem, value: value, store: func(r *Reader, v reflect.Value) error {
+	decode := lazyDecoder(elem)
+	set := optionSetter(t, get)
+	store := func(r *Reader, v reflect.Value) error {
 		if r.isNull() {
 			return json.Unmarshal([]byte("null"), v.Addr().Interface())
 		}
@@ -103,35 +126,53 @@ func adaptOption(t reflect.Type) *adapter {
 			return err
 		}
 		return set(v, item)
-	}}
+	}
+	return &adapter{as: elem, value: value, store: store}
+}
+
+// returnsValueAndBool reports whether a method has the signature func() (T, bool).
+func returnsValueAndBool(method reflect.Type) bool {
+	return method.NumIn() == 1 && method.NumOut() == 2 && method.Out(1).Kind() == reflect.Bool
 }
 
 // optionSetter returns a function that stores an item in an option of type t. It prefers the MapNone method, which
 // stores the item unchanged. Options without that method can only be set through JSON, which is lossy for some items.
 func optionSetter(t reflect.Type, get reflect.Method) func(v, item reflect.Value) error {
-	source := reflect.FuncOf(nil, []reflect.Type{get.Type.Out(0), get.Type.Out(1)}, false)
-	if m, ok := t.MethodByName("MapNone"); ok && m.Type == reflect.FuncOf([]reflect.Type{t, source}, []reflect.Type{t}, false) {
-		return func(v, item reflect.Value) error {
-			some := reflect.MakeFunc(source, func([]reflect.Value) []reflect.Value {
-				return []reflect.Value{item, reflect.ValueOf(true).Convert(get.Type.Out(1))}
-			})
-			v.Set(m.Func.Call([]reflect.Value{reflect.Zero(t), some})[0])
-			return nil
-		}
+	elem := get.Type.Out(0)
+	boolean := get.Type.Out(1)
+	source := reflect.FuncOf(nil, []reflect.Type{elem, boolean}, false)
+	signature := reflect.FuncOf([]reflect.Type{t, source}, []reflect.Type{t}, false)
+	mapNone, ok := t.MethodByName("MapNone")
+	if !ok || mapNone.Type != signature {
+		return func(v, item reflect.Value) error { return setOptionAsJSON(v, item, get) }
 	}
 	return func(v, item reflect.Value) error {
-		text, err := json.Marshal(item.Addr().Interface())
-		if err == nil {
-			err = json.Unmarshal(text, v.Addr().Interface())
-		}
-		got := get.Func.Call([]reflect.Value{v})
-		want := item.Interface()
-		if err != nil || !got[1].Bool() || !reflect.DeepEqual(got[0].Interface(), want) && !Equal(got[0].Interface(), want) {
-			return &ValueError{What: t.String() + " can only be set as JSON, which changes this value; use a pointer", Err: err}
-		}
+		some := reflect.MakeFunc(source, func([]reflect.Value) []reflect.Value {
+			return []reflect.Value{item, reflect.ValueOf(true).Convert(boolean)}
+		})
+		none := reflect.Zero(t)
+		v.Set(mapNone.Func.Call([]reflect.Value{none, some})[0])
 		return nil
 	}
 }
+
+// setOptionAsJSON stores an item in the option v through JSON, and checks that the item is unchanged.
+func setOptionAsJSON(v, item reflect.Value, get reflect.Method) error {
+	text, err := json.Marshal(item.Addr().Interface())
+	if err == nil {
+		err = json.Unmarshal(text, v.Addr().Interface())
+	}
+	out := get.Func.Call([]reflect.Value{v})
+	isPresent := out[1].Bool()
+	if err == nil && isPresent && isSameValue(out[0].Interface(), item.Interface()) {
+		return nil
+	}
+	what := v.Type().String() + " can only be set as JSON, which changes this value; use a pointer"
+	return &ValueError{What: what, Err: err}
+}
+
+// isSameValue reports whether a and b are equal as Go values or as terms.
+func isSameValue(a, b any) bool { return reflect.DeepEqual(a, b) || Equal(a, b) }
 
 // hasFields reports whether the next term looks like a keyword list or a map. Elixir structs that represent a single value,
 // such as Date, don't count.
@@ -139,11 +180,14 @@ func (r *Reader) hasFields() bool {
 	if module, isMap := r.module(); isMap {
 		return !isScalar(module)
 	}
-	first := *r
-	if first.in.Uint8() != tagList || first.in.Uint32() == 0 {
+	ahead := *r
+	if tag := ahead.in.Uint8(); tag != tagList {
 		return false
 	}
-	return first.IsAtom() || first.in.Uint8() == tagSmallTuple
+	if length := ahead.in.Uint32(); length == 0 {
+		return false
+	}
+	return ahead.IsAtom() || ahead.in.Uint8() == tagSmallTuple
 }
 
 // isScalar reports whether an Elixir struct stands for a single value.

@@ -55,11 +55,14 @@ func checkUnexported(t reflect.Type) error {
 // secrets.
 func HiddenInJSON(t reflect.Type) []string {
 	var fields []string
-	w := typeWalker{enter: func(t reflect.Type) (bool, error) { return isMarshaledByParts(t), nil }, ignoreErrors: true}
-	w.field = func(t reflect.Type, f fieldInfo) {
-		if f.notInJSON && !hasTag(t.FieldByIndex(f.index)) {
-			fields = append(fields, t.String()+"."+f.goName)
-		}
+	w := typeWalker{
+		enter: func(t reflect.Type) (bool, error) { return isMarshaledByParts(t), nil },
+		field: func(t reflect.Type, f fieldInfo) {
+			if f.notInJSON && !hasTag(t.FieldByIndex(f.index)) {
+				fields = append(fields, t.String()+"."+f.goName)
+			}
+		},
+		ignoreErrors: true,
 	}
 	_ = w.walk(t)
 	return fields
@@ -116,21 +119,26 @@ func (w *typeWalker) parts(t reflect.Type) error {
 	case reflect.Pointer, reflect.Slice, reflect.Array:
 		return w.walk(t.Elem())
 	case reflect.Struct:
-		info, err := structInfoOf(t)
-		if err != nil {
-			return err
+		return w.fields(t)
+	}
+	return nil
+}
+
+func (w *typeWalker) fields(t reflect.Type) error {
+	info, err := structInfoOf(t)
+	if err != nil {
+		return err
+	}
+	for _, f := range info.fields {
+		if w.field != nil {
+			w.field(t, f)
 		}
-		for _, f := range info.fields {
-			if w.field != nil {
-				w.field(t, f)
-			}
-			field := t.FieldByIndex(f.index)
-			if isOneof(t, field) {
-				continue
-			}
-			if err := w.walk(field.Type); err != nil {
-				return withPath(err, string(f.name))
-			}
+		field := t.FieldByIndex(f.index)
+		if isOneof(t, field) {
+			continue
+		}
+		if err := w.walk(field.Type); err != nil {
+			return withPath(err, string(f.name))
 		}
 	}
 	return nil

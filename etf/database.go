@@ -14,9 +14,7 @@ import (
 // adaptColumn adapts a nullable database column type, such as pgtype.Numeric, through its Scan and Value methods. It
 // returns nil for other types with these methods, such as structs that are stored as JSON.
 func adaptColumn(t reflect.Type) *adapter {
-	p := reflect.New(t)
-	if !hasJSON(t) || !p.Type().Implements(scannerType) || !encodesItself(t, valuerType) ||
-		!hasField(t, reflect.StructField.IsExported) {
+	if !hasColumnMethods(t) || !hasField(t, reflect.StructField.IsExported) {
 		return nil
 	}
 	var array decodeFunc
@@ -27,22 +25,28 @@ func adaptColumn(t reflect.Type) *adapter {
 		}
 		array = o.decoder(t)
 	}
-	if got, err := scan(p, nil); got != nil || err != nil {
+	p := reflect.New(t)
+	if got, err := scan(p, nil); got != nil || err != nil { // it can't be NULL
 		return nil
 	}
 	c := column{name: t.Name(), array: array}
 	if hasText(t, textMarshalerType) {
 		if text, err := marshalText(p.Elem()); err == nil && string(text) != "null" {
-			return nil
+			return nil // its own text covers NULL
 		}
 	} else if got, err := scan(p, time.Unix(0, 0).UTC()); err == nil {
 		_, c.isTime = got.(time.Time)
 	}
-	f := &adapter{as: stringType, value: c.value, store: c.store, hasFields: true}
+	a := &adapter{as: stringType, value: c.value, store: c.store, hasFields: true}
 	if c.isTime {
-		f.as = timeType
+		a.as = timeType
 	}
-	return f
+	return a
+}
+
+// hasColumnMethods reports whether t converts itself to and from both JSON and a database's values.
+func hasColumnMethods(t reflect.Type) bool {
+	return hasJSON(t) && reflect.PointerTo(t).Implements(scannerType) && encodesItself(t, valuerType)
 }
 
 // column converts the values of a type that adaptColumn has accepted.
@@ -58,29 +62,53 @@ func (c column) value(v reflect.Value) (any, error) {
 		return nil, &ValueError{What: "Value of " + v.Type().String(), Err: err}
 	}
 	at, isTime := value.(time.Time)
-	// These SQL types have no time zone, so keep the wall clock time and treat it as UTC.
-	if isTime && c.isTime && (c.name == "Date" || c.name == "Timestamp") {
-		value = time.Date(at.Year(), at.Month(), at.Day(), at.Hour(), at.Minute(), at.Second(), at.Nanosecond(), time.UTC)
-		if c.name == "Date" {
-			return timeForm{module: moduleDate}.encode(present(value).(time.Time))
-		}
+	if !isTime || !c.isTime {
+		return present(value), nil
+	}
+	switch c.name { // these SQL types have no time zone
+	case "Date":
+		return timeForm{module: moduleDate}.encode(presentTime(wallClockAsUTC(at)))
+	case "Timestamp":
+		return presentTime(wallClockAsUTC(at)), nil
 	}
 	return present(value), nil
+}
+
+func wallClockAsUTC(t time.Time) time.Time {
+	return time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), time.UTC)
 }
 
 func (c column) store(r *Reader, v reflect.Value) error {
 	start := *r
 	term := r.Term()
-	if r.in.Err() != nil || c.scan(v, term) == nil {
+	if r.in.Err() != nil {
 		return nil
 	}
-	if text, isBinary := term.([]byte); c.array != nil && !(isBinary && isMeantAsText(string(text))) {
+	if err := c.scan(v, term); err == nil {
+		return nil
+	}
+	if c.array != nil && !isPrintableBinary(term) { // try the term as the raw bytes
 		*r = start
-		if c.array(r, v) == nil {
+		if err := c.array(r, v); err == nil {
 			return nil
 		}
 	}
 	return r.misfit(term, v.Type())
+}
+
+func isPrintableBinary(term any) bool {
+	b, ok := term.([]byte)
+	return ok && isMeantAsText(string(b))
+}
+
+// takesInstant reports whether the column can store a term as a time.Time. A date only takes {Y, M, D} in that way, because
+// it would drop the time of day of other terms.
+func (c column) takesInstant(term any) bool {
+	if !c.isTime {
+		return false
+	}
+	tuple, _ := term.(Tuple)
+	return c.name != "Date" || len(tuple) == 3
 }
 
 // scan passes a term to the Scan method of v.
@@ -98,7 +126,7 @@ func (c column) scan(v reflect.Value, term any) error {
 			return nil
 		}
 	}
-	if tuple, _ := term.(Tuple); c.isTime && (c.name != "Date" || len(tuple) == 3) {
+	if c.takesInstant(term) {
 		if at, err := instantOf(term); err == nil {
 			value = at
 		}

@@ -1,6 +1,7 @@
 package etf
 
 import (
+	"math"
 	"math/big"
 	"reflect"
 	"regexp"
@@ -74,25 +75,37 @@ func integerText(integer any) (string, bool) {
 }
 
 // text formats d as Elixir's Decimal.to_string does.
-func (d elixirDecimal) text() (text string, ok bool) {
-	switch d.Coef.(type) {
-	case int64, *big.Int:
-		text, ok = integerText(d.Coef)
-		if !ok || text[0] == '-' || int64(d.Exp) != int64(int32(d.Exp)) {
-			return "", false
-		}
-		text = scientific(text, d.Exp)
-	case gen.Atom:
-		if text = map[any]string{gen.Atom("inf"): "Infinity", gen.Atom("NaN"): "NaN"}[d.Coef]; text == "" {
-			return "", false
-		}
-	default:
+func (d elixirDecimal) text() (string, bool) {
+	text, ok := d.unsignedText()
+	if !ok {
 		return "", false
 	}
 	if d.Sign < 0 {
 		text = "-" + text
 	}
 	return text, d.Struct == moduleDecimal
+}
+
+func (d elixirDecimal) unsignedText() (string, bool) {
+	switch coef := d.Coef.(type) {
+	case int64, *big.Int:
+		digits, ok := integerText(coef)
+		if !ok || digits[0] == '-' {
+			return "", false
+		}
+		if d.Exp < math.MinInt32 || d.Exp > math.MaxInt32 {
+			return "", false
+		}
+		return scientific(digits, d.Exp), true
+	case gen.Atom:
+		switch coef {
+		case "inf":
+			return "Infinity", true
+		case "NaN":
+			return "NaN", true
+		}
+	}
+	return "", false
 }
 
 // plain returns d without an exponent, unless the text would be very long.
@@ -143,22 +156,20 @@ func exactText(v reflect.Value) (string, error) {
 // scientific formats the number digits * 10^exp. It uses scientific notation only if exp is positive, or if the first digit
 // would be more than six places after the decimal point.
 func scientific(digits string, exp int) string {
-	switch exponent := exp + len(digits) - 1; {
-	case exp == 0:
-		return digits
-	case exp < 0 && exponent >= -6:
-		return fixed(digits, exp)
-	default:
-		if len(digits) > 1 {
-			digits = digits[:1] + "." + digits[1:]
-		}
-		if exp >= 0 {
-			digits += "E+" + strconv.Itoa(exponent)
-		} else {
-			digits += "E" + strconv.Itoa(exponent)
-		}
+	if exp == 0 {
 		return digits
 	}
+	exponent := exp + len(digits) - 1 // of the first digit
+	if exp < 0 && exponent >= -6 {
+		return fixed(digits, exp)
+	}
+	if len(digits) > 1 {
+		digits = digits[:1] + "." + digits[1:]
+	}
+	if exp > 0 {
+		return digits + "E+" + strconv.Itoa(exponent)
+	}
+	return digits + "E" + strconv.Itoa(exponent)
 }
 
 // decimalSyntax matches what Decimal.parse accepts.
@@ -179,17 +190,20 @@ type decimalParts struct {
 // parseDecimal parses a decimal number in linear time.
 func parseDecimal(text string) (d decimalParts, ok bool) {
 	m := decimalSyntax.FindStringSubmatch(text)
-	if m == nil || m[2]+m[3]+m[5]+m[6] == "" {
+	if m == nil {
 		return d, false
 	}
-	exp, _ := strconv.Atoi(m[4])
+	sign, whole, fraction, exponent, infinity, nan := m[1], m[2], m[3], m[4], m[5], m[6]
+	exp, _ := strconv.Atoi(exponent)
 	exp = min(max(exp, -1e9), 1e9) // clamp to avoid overflow; a clamped exponent is still out of range
-	d = decimalParts{isNegative: m[1] == "-", digits: m[2] + m[3], exp: exp - len(m[3])}
+	d = decimalParts{isNegative: sign == "-", digits: whole + fraction, exp: exp - len(fraction)}
 	switch {
-	case m[5] != "":
+	case infinity != "":
 		d.special = "inf"
-	case m[6] != "":
+	case nan != "":
 		d.special = "NaN"
+	case d.digits == "":
+		return decimalParts{}, false
 	}
 	return d, true
 }
@@ -200,7 +214,8 @@ func (d decimalParts) inRange() bool { return d.exp <= maxExponent && d.exp >= -
 func (d decimalParts) normalized() decimalParts {
 	digits := strings.TrimRight(d.digits, "0")
 	d.exp += len(d.digits) - len(digits)
-	if d.digits = strings.TrimLeft(digits, "0"); d.digits == "" && d.special != "inf" {
+	d.digits = strings.TrimLeft(digits, "0")
+	if d.digits == "" && d.special != "inf" {
 		return decimalParts{special: d.special}
 	}
 	return d

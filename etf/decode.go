@@ -106,7 +106,9 @@ func (r *Reader) failAt(at int, format string, args ...any) {
 
 // exceeds records an error for a term that is valid in Erlang but exceeds one of this package's limits.
 func (r *Reader) exceeds(format string, args ...any) {
-	r.tooLarge = r.tooLarge || r.in.Err() == nil
+	if r.in.Err() == nil {
+		r.tooLarge = true
+	}
 	r.fail(format, args...)
 }
 

@@ -95,7 +95,8 @@ func (r *Reader) list(tag byte) any {
 			}
 			l = slices.Grow(l, int(n))
 			for range n {
-				if l = append(l, r.next()); r.in.Err() != nil {
+				l = append(l, r.next())
+				if r.in.Err() != nil {
 					return nil
 				}
 			}
@@ -223,12 +224,13 @@ func (d *Decoder) shares(n int) bool { return d.AliasFrom > 0 && n >= d.AliasFro
 func (r *Reader) bitString() any {
 	n := r.in.Uint32()
 	bits := r.in.Uint8()
-	if bits > 8 || (bits == 0) != (n == 0) {
+	isEmpty := n == 0 // only then are no bits used in the last byte
+	if bits > 8 || isEmpty != (bits == 0) {
 		r.failAt(r.in.Offset()-1, "bit string of %d bytes with %d bits in the last one", n, bits)
 		return nil
 	}
 	b := r.bytes(uint64(n))
-	if r.in.Err() != nil || n == 0 {
+	if r.in.Err() != nil || isEmpty {
 		return []byte{}
 	}
 	if bits == 8 {
@@ -303,14 +305,18 @@ func (r *Reader) latin1Atom(n int) any {
 	b := r.in.Bytes(n)
 	for _, c := range b {
 		if c >= utf8.RuneSelf {
-			r := make([]rune, n)
-			for i, c := range b {
-				r[i] = rune(c)
-			}
-			return gen.Atom(string(r))
+			return gen.Atom(fromLatin1(b))
 		}
 	}
 	return atomNamed(b)
+}
+
+func fromLatin1(b []byte) string {
+	runes := make([]rune, len(b))
+	for i, c := range b {
+		runes[i] = rune(c)
+	}
+	return string(runes)
 }
 
 func (r *Reader) cacheRef() any {

@@ -102,21 +102,25 @@ func errorMessage(term any) string {
 		return displayText(term)
 	}
 	options, _ := pair[1].(List)
-	return placeholder.ReplaceAllStringFunc(displayText(pair[0]), func(name string) string {
+	return placeholder.ReplaceAllStringFunc(displayText(pair[0]), func(match string) string {
+		key := gen.Atom(strings.Trim(match, "%{}"))
 		for _, o := range options {
-			if option, _ := o.(Tuple); len(option) == 2 && option[0] == any(gen.Atom(name[2:len(name)-1])) {
+			if option, _ := o.(Tuple); len(option) == 2 && option[0] == any(key) {
 				return displayText(option[1])
 			}
 		}
-		return name
+		return match
 	})
 }
 
 // displayText formats a term for use in a message. Strings, atoms, decimals and dates appear without quotes, and other
 // terms appear as Elixir prints them. Long text is truncated.
 func displayText(term any) string {
+	if _, isList := term.(List); isList || isNull(term) { // a string would accept these, but they aren't text
+		return FormatElixir(term, maxErrorText)
+	}
 	var text string
-	if _, isList := term.(List); isList || isNull(term) || Convert(term, &text) != nil {
+	if err := Convert(term, &text); err != nil {
 		return FormatElixir(term, maxErrorText)
 	}
 	return strings.ToValidUTF8(text[:min(len(text), maxErrorText)], "")

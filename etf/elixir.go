@@ -123,11 +123,11 @@ func (f timeForm) encode(t time.Time) (any, error) {
 	if f.isTuple {
 		return f.tuple(t), nil
 	}
-	unit := int(math.Pow10(9 - f.digits))
-	kind, day := elixirKind{f.module, moduleISO}, elixirDay{t.Year(), int(t.Month()), t.Day()}
-	clock := elixirClock{
-		t.Hour(), t.Minute(), t.Second(), elixirMicrosecond{Value: t.Nanosecond() / unit * unit / 1000, Digits: f.digits},
-	}
+	kind := elixirKind{f.module, moduleISO}
+	day := dayOf(t)
+	clock := clockOf(t, f.digits)
+	unit := int(math.Pow10(6 - f.digits)) // in microseconds
+	clock.Microsecond.Value -= clock.Microsecond.Value % unit
 	switch f.module {
 	case moduleDate:
 		return elixirDate{kind, day}, nil
@@ -145,6 +145,17 @@ func (f timeForm) encode(t time.Time) (any, error) {
 	}, nil
 }
 
+func dayOf(t time.Time) elixirDay {
+	year, month, day := t.Date()
+	return elixirDay{year, int(month), day}
+}
+
+// clockOf returns the time of day in microseconds. digits is the precision that Elixir shows.
+func clockOf(t time.Time, digits int) elixirClock {
+	hour, minute, second := t.Clock()
+	return elixirClock{hour, minute, second, elixirMicrosecond{Value: t.Nanosecond() / 1000, Digits: digits}}
+}
+
 func (f timeForm) tuple(t time.Time) Tuple {
 	date := Tuple{t.Year(), int(t.Month()), t.Day()}
 	if f.module == moduleDate {
@@ -154,46 +165,68 @@ func (f timeForm) tuple(t time.Time) Tuple {
 }
 
 func decodeTime(r *Reader, v reflect.Value) error {
-	start, at := *r, r.in.Offset()
+	start := *r
+	at := r.in.Offset()
 	var d elixirDateTime
-	var err error
+	var ok bool
 	switch tag, _, _ := r.in.Peek2(); tag {
 	case tagBinary, tagString:
 		return decodeISOTime(r, v)
 	case tagMap:
-		err = r.into(&d)
-	default:
-		var ok bool
-		if d, ok = r.calendarTuple(); !ok && tag == tagList && r.in.Err() == nil {
+		d, ok = r.timeStruct()
+	case tagList: // the numbers of a calendar tuple, or else chardata
+		d, ok = r.calendarTuple()
+		if !ok && r.in.Err() == nil {
 			*r = start
 			return decodeISOTime(r, v)
 		}
-		if !ok {
-			return r.mismatch(at, timeType)
-		}
+	default:
+		d, ok = r.calendarTuple()
+	}
+	if !ok {
+		return r.mismatch(at, timeType)
+	}
+	t, ok := d.instant()
+	if !ok {
+		return valueErrorf("%04d-%02d-%02d %02d:%02d:%02d is not a valid time",
+			d.Year, d.Month, d.Day, d.Hour, d.Minute, d.Second)
+	}
+	v.Set(reflect.ValueOf(t))
+	return nil
+}
+
+// timeStruct reads a Date, Time, NaiveDateTime or DateTime in the ISO calendar. It returns false for other maps.
+func (r *Reader) timeStruct() (elixirDateTime, bool) {
+	var d elixirDateTime
+	if err := r.into(&d); err != nil {
+		return d, false
 	}
 	switch d.Struct {
 	case moduleDate, moduleNaiveDateTime, moduleDateTime:
 	case moduleTime:
-		d.elixirDay = elixirDay{0, 1, 1}
+		d.elixirDay = elixirDay{Year: 0, Month: 1, Day: 1}
 	default:
-		err = valueErrorf("not a time")
+		return d, false
 	}
-	if err != nil || d.Calendar != moduleISO && d.Calendar != "" {
-		return r.mismatch(at, timeType)
-	}
-	offset := d.UTCOffset + d.StdOffset
-	t := time.Date(d.Year, time.Month(d.Month), d.Day, d.Hour, d.Minute, d.Second, d.Microsecond.Value*1000, time.UTC)
-	clock := elixirClock{
-		t.Hour(), t.Minute(), t.Second(), elixirMicrosecond{Value: t.Nanosecond() / 1000, Digits: d.Microsecond.Digits},
-	}
+	return d, d.Calendar == moduleISO || d.Calendar == ""
+}
+
+// instant returns d in UTC, or false if one of its fields is out of range.
+func (d *elixirDateTime) instant() (time.Time, bool) {
 	const day = 24 * 3600
-	exists := (elixirDay{t.Year(), int(t.Month()), t.Day()}) == d.elixirDay && clock == d.elixirClock
-	if !exists || d.Microsecond.Digits < 0 || d.Microsecond.Digits > 6 || offset < -day || offset > day {
-		return valueErrorf("%04d-%02d-%02d %02d:%02d:%02d is not a valid time", d.Year, d.Month, d.Day, d.Hour, d.Minute, d.Second)
+	offset := d.UTCOffset + d.StdOffset
+	if offset < -day || offset > day {
+		return time.Time{}, false
 	}
-	v.Set(reflect.ValueOf(t.Add(-time.Duration(offset) * time.Second)))
-	return nil
+	digits := d.Microsecond.Digits
+	if digits < 0 || digits > 6 {
+		return time.Time{}, false
+	}
+	t := time.Date(d.Year, time.Month(d.Month), d.Day, d.Hour, d.Minute, d.Second, d.Microsecond.Value*1000, time.UTC)
+	if dayOf(t) != d.elixirDay || clockOf(t, digits) != d.elixirClock { // time.Date turns 30 February into a day in March
+		return time.Time{}, false
+	}
+	return t.Add(-time.Duration(offset) * time.Second), true
 }
 
 // isoLayouts are the ISO 8601 layouts produced by Elixir and by HTML forms. Seconds may have a fraction.
@@ -228,31 +261,43 @@ func durationOf(d time.Duration) elixirDuration {
 
 // decodeDuration decodes an integer number of milliseconds or a Duration.
 func decodeDuration(r *Reader, v reflect.Value) error {
-	at := r.in.Offset()
-	var milliseconds, microseconds int64
 	if tag, _, _ := r.in.Peek2(); tag == tagMap {
-		var d elixirDuration
-		if r.into(&d) != nil || d.Struct != moduleDuration {
-			return r.mismatch(at, v.Type())
-		}
-		if d.Year != 0 || d.Month != 0 {
-			return valueErrorf("a Duration with years or months doesn't fit %v", v.Type())
-		}
-		const tooMany = math.MaxInt64 / 1000 / (7 * 24 * 3600) // keeps the sum below from overflowing
-		for _, n := range []int64{d.Week, d.Day, d.Hour, d.Minute, d.Second / 3600} {
-			if n > tooMany/5 || n < -tooMany/5 {
-				return r.mismatch(at, v.Type())
-			}
-		}
-		milliseconds = 1000 * ((((d.Week*7+d.Day)*24+d.Hour)*60+d.Minute)*60 + d.Second)
-		milliseconds += int64(d.Microsecond.Value / 1000) // Microsecond may hold more than a second
-		microseconds = int64(d.Microsecond.Value % 1000)
-	} else if n, ok := r.int(); ok {
-		milliseconds = n
-	} else {
+		return decodeDurationStruct(r, v)
+	}
+	milliseconds, ok := r.int()
+	if !ok {
 		return r.misfit(r.Term(), v.Type())
 	}
-	if milliseconds >= math.MaxInt64/int64(time.Millisecond) || milliseconds <= math.MinInt64/int64(time.Millisecond) {
+	return setDuration(v, milliseconds, 0)
+}
+
+func decodeDurationStruct(r *Reader, v reflect.Value) error {
+	at := r.in.Offset()
+	var d elixirDuration
+	if err := r.into(&d); err != nil || d.Struct != moduleDuration {
+		return r.mismatch(at, v.Type())
+	}
+	if d.Year != 0 || d.Month != 0 {
+		return valueErrorf("a Duration with years or months doesn't fit %v", v.Type())
+	}
+	const tooMany = math.MaxInt64 / 1000 / (7 * 24 * 3600) // keeps the sum below from overflowing
+	for _, n := range []int64{d.Week, d.Day, d.Hour, d.Minute, d.Second / 3600} {
+		if n > tooMany/5 || n < -tooMany/5 {
+			return r.mismatch(at, v.Type())
+		}
+	}
+	days := d.Week*7 + d.Day
+	hours := days*24 + d.Hour
+	minutes := hours*60 + d.Minute
+	seconds := minutes*60 + d.Second
+	microseconds := int64(d.Microsecond.Value) // may be more than a second
+	return setDuration(v, seconds*1000+microseconds/1000, microseconds%1000)
+}
+
+// setDuration stores the sum of the two amounts in the time.Duration v. microseconds is less than a millisecond.
+func setDuration(v reflect.Value, milliseconds, microseconds int64) error {
+	const limit = math.MaxInt64 / int64(time.Millisecond)
+	if milliseconds >= limit || milliseconds <= -limit {
 		return valueErrorf("%d milliseconds don't fit %v", milliseconds, v.Type())
 	}
 	v.SetInt(milliseconds*int64(time.Millisecond) + microseconds*int64(time.Microsecond))
@@ -268,22 +313,17 @@ func (r *Reader) into(p any) error {
 // mapSet decodes a MapSet whose tag has already been read. Like eachElement, it calls f to decode each element. The
 // elements are the keys of the set's :map field.
 func (r *Reader) mapSet(t reflect.Type, f func(i, left int) error) error {
-	at, isSet := r.in.Offset()-1, false
+	at := r.in.Offset() - 1
+	isSet := false
 	err := r.each("map", int(r.in.Uint32()), 2, func(int, int) error {
 		switch r.Term() {
 		case any(structKey):
 			isSet = r.Term() == any(moduleMapSet)
 		case any(gen.Atom("map")):
-			if r.in.Uint8() != tagMap {
+			if tag := r.in.Uint8(); tag != tagMap {
 				return r.mismatch(at, t)
 			}
-			return r.each("map", int(r.in.Uint32()), 2, func(i, left int) error {
-				if err := f(i, left); err != nil {
-					return err
-				}
-				r.skip()
-				return nil
-			})
+			return r.eachKey(f)
 		default:
 			r.skip()
 		}
@@ -293,4 +333,15 @@ func (r *Reader) mapSet(t reflect.Type, f func(i, left int) error) error {
 		return r.mismatch(at, t)
 	}
 	return err
+}
+
+// eachKey calls f to decode each key of a map whose tag has already been read, and skips the values.
+func (r *Reader) eachKey(f func(i, left int) error) error {
+	return r.each("map", int(r.in.Uint32()), 2, func(i, left int) error {
+		if err := f(i, left); err != nil {
+			return err
+		}
+		r.skip()
+		return nil
+	})
 }

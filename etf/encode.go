@@ -272,7 +272,8 @@ func (e *Encoder) mapTerm(dst []byte, m Map, depth int) (_ []byte, err error) {
 		return e.canonicalMap(dst, m, depth)
 	}
 	for i := range m {
-		if dst, err = e.append(dst, m[i].Key, min(depth-1, maxKeyDepth)); err == nil {
+		dst, err = e.append(dst, m[i].Key, min(depth-1, maxKeyDepth))
+		if err == nil {
 			dst, err = e.append(dst, m[i].Value, depth-1)
 		}
 		if err != nil {
@@ -347,9 +348,11 @@ func appendInt(dst []byte, v int64) []byte {
 	case v >= math.MinInt32 && v <= math.MaxInt32:
 		return binary.BigEndian.AppendUint32(append(dst, tagInteger), uint32(v))
 	}
-	u, sign := uint64(v), byte(0)
+	u := uint64(v)
+	sign := byte(0)
 	if v < 0 {
-		u, sign = -u, 1
+		u = -u
+		sign = 1
 	}
 	at := len(dst) + 1
 	dst = append(dst, tagSmallBig, 0, sign)

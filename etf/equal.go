@@ -58,7 +58,7 @@ func (e *Encoder) canonicalMap(dst []byte, m Map, depth int) ([]byte, error) {
 // duplicateKey returns the index of a pair with the same key as an earlier pair, or -1.
 func duplicateKey(m Map) int {
 	const few = 16 // for this many keys or fewer, pairwise comparison is faster than hashing
-	if len(m) <= few && !slices.ContainsFunc(m, func(p Pair) bool { _, ok := p.Key.(gen.Atom); return !ok }) {
+	if len(m) <= few && hasOnlyAtomKeys(m) {
 		for i := range m {
 			for j := range i {
 				if m[i].Key.(gen.Atom) == m[j].Key.(gen.Atom) {
@@ -72,6 +72,15 @@ func duplicateKey(m Map) int {
 		return i
 	}
 	return -1
+}
+
+func hasOnlyAtomKeys(m Map) bool {
+	for i := range m {
+		if _, ok := m[i].Key.(gen.Atom); !ok {
+			return false
+		}
+	}
+	return true
 }
 
 // duplicates returns the indexes of all pairs with the same key as an earlier pair.
@@ -91,7 +100,8 @@ func duplicates(m Map) iter.Seq[int] {
 
 // withoutDuplicates returns m with only the first pair for each key.
 func withoutDuplicates(m Map) Map {
-	unique, from := m[:0:0], 0
+	var unique Map
+	from := 0
 	for i := range duplicates(m) {
 		unique = append(unique, m[from:i]...)
 		from = i + 1

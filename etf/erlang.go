@@ -13,22 +13,41 @@ import (
 // This file reads the conventional values of Erlang's standard library.
 
 // calendarTuple reads {{Y, M, D}, {H, M, S}} or {Y, M, D}, and reports whether the term has that form. The seconds may have a
-// fraction. A date before the year 24 is refused, because it could be {H, M, S}.
-func (r *Reader) calendarTuple() (d elixirDateTime, ok bool) {
+// fraction.
+func (r *Reader) calendarTuple() (elixirDateTime, bool) {
+	date, clock, ok := r.calendarNumbers()
+	if !ok {
+		return elixirDateTime{}, false
+	}
+	seconds, fraction := math.Modf(clock[2])
+	if fraction < 0 || !areIntegers(date[0], date[1], date[2], clock[0], clock[1], seconds) {
+		return elixirDateTime{}, false
+	}
+	microseconds := min(int(math.Round(fraction*1e6)), 999_999)
+	return elixirDateTime{
+		elixirKind:  elixirKind{Struct: moduleNaiveDateTime},
+		elixirDay:   elixirDay{int(date[0]), int(date[1]), int(date[2])},
+		elixirClock: elixirClock{int(clock[0]), int(clock[1]), int(seconds), elixirMicrosecond{Value: microseconds}},
+	}, true
+}
+
+// calendarNumbers reads the numbers for calendarTuple. A date before the year 24 is refused, because it could be {H, M, S}.
+func (r *Reader) calendarNumbers() (date, clock [3]float64, ok bool) {
 	var parts [2][3]float64
-	if tag, size, _ := r.in.Peek2(); tag == tagSmallTuple && size == 3 {
-		ok = r.into(&parts[0]) == nil && parts[0][0] >= 24 && parts[0][1] <= 12
-	} else {
-		ok = r.into(&parts) == nil
+	if tag, size, _ := r.in.Peek2(); tag != tagSmallTuple || size != 3 {
+		err := r.into(&parts)
+		return parts[0], parts[1], err == nil
 	}
-	seconds, fraction := math.Modf(parts[1][2])
-	parts[1][2] = seconds
-	for i, field := range []*int{&d.Year, &d.Month, &d.Day, &d.Hour, &d.Minute, &d.Second} {
-		*field = int(parts[i/3][i%3])
-		ok = ok && float64(*field) == parts[i/3][i%3]
+	if r.into(&parts[0]) != nil {
+		return date, clock, false
 	}
-	d.Struct, d.Microsecond.Value = moduleNaiveDateTime, min(int(math.Round(fraction*1e6)), 999_999)
-	return d, ok && fraction >= 0
+	date = parts[0]
+	year, month := date[0], date[1]
+	return date, clock, year >= 24 && month <= 12
+}
+
+func areIntegers(numbers ...float64) bool {
+	return !slices.ContainsFunc(numbers, func(n float64) bool { return float64(int(n)) != n })
 }
 
 // isAddress reports whether t accepts the tuples of Erlang's inet module. It compares names, to avoid importing package net.
@@ -40,15 +59,36 @@ func isAddress(t reflect.Type) bool {
 // other terms.
 func (r *Reader) inetText(t reflect.Type) (string, bool) {
 	size, _ := r.tupleSize()
-	isPair := size == 2
-	if isPair {
-		size, _ = r.tupleSize()
+	if size != 2 {
+		addr, ok := r.inetAddress(size)
+		return addr.String(), ok
 	}
+	size, _ = r.tupleSize()
+	addr, ok := r.inetAddress(size)
+	if !ok {
+		return "", false
+	}
+	n, ok := r.int()
+	if !ok {
+		return "", false
+	}
+	if t == reflect.TypeFor[netip.Prefix]() {
+		return fmt.Sprint(addr, "/", n), true
+	}
+	if n < 0 || n > math.MaxUint16 {
+		return "", false
+	}
+	return netip.AddrPortFrom(addr, uint16(n)).String(), true
+}
+
+// inetAddress reads the elements of a tuple of the given size. IPv4 has 4 parts of 8 bits, and IPv6 has 8 parts of 16 bits.
+func (r *Reader) inetAddress(size int) (netip.Addr, bool) {
+	bits := min(2*size, 16)
 	var b []byte
 	for range size {
 		n, ok := r.int()
-		if !ok || n < 0 || n >= 1<<(2*min(size, 8)) { // IPv4 has 4 parts of 8 bits, and IPv6 has 8 parts of 16 bits
-			return "", false
+		if !ok || n < 0 || n >= 1<<bits {
+			return netip.Addr{}, false
 		}
 		if size == 8 {
 			b = append(b, byte(n>>8))
@@ -56,14 +96,7 @@ func (r *Reader) inetText(t reflect.Type) (string, bool) {
 		b = append(b, byte(n))
 	}
 	addr, ok := netip.AddrFromSlice(b)
-	if !ok || size > 8 || !isPair {
-		return addr.String(), ok && size <= 8
-	}
-	n, ok := r.int()
-	if t == reflect.TypeFor[netip.Prefix]() {
-		return fmt.Sprint(addr, "/", n), ok
-	}
-	return netip.AddrPortFrom(addr, uint16(n)).String(), ok && n == int64(uint16(n))
+	return addr, ok && size <= 8 // 16 parts aren't the bytes of an IPv6 address
 }
 
 // entryCounts counts the entries of a list that is read as a property list. It is zero for a map.
@@ -77,14 +110,9 @@ type entryCounts struct {
 // isOtherList reports whether nothing suggests a property list, as in a string or a list of records.
 func (c entryCounts) isOtherList() bool { return c.pairs+c.flags == 0 && c.tuples+c.keyless > 0 }
 
-// mayIgnoreKeyless reports whether the terms without a key are stray entries, and not the data, as in [ok, #{id => 1}].
-// They are if another entry has set a field. Any atom is a valid key for a target that takes all keys, so it needs a pair.
-func (c entryCounts) mayIgnoreKeyless(hasSetField, takesAllKeys bool) bool {
-	if c.keyless == 0 || hasSetField {
-		return true
-	}
-	return takesAllKeys && c.pairs > 0
-}
+// fitsMap reports whether the list can be stored in a target that takes any key. Terms without a key are only ignored next to
+// a pair. Without one, they are more likely to be the data, as in [ok, #{id => 1}].
+func (c entryCounts) fitsMap() bool { return c.keyless == 0 || c.pairs > 0 }
 
 // eachProperty implements eachPair for a list, by the rules of Erlang's proplists module. An atom stands for {Atom, true}.
 // A tuple that isn't a pair is the value of its first element, as for proplists:lookup/2. Other terms are skipped, and the
@@ -146,7 +174,9 @@ func (r *Reader) readAsPair(at int, key, value []byte, f func(key int) error) er
 // readFrom calls read with b in place of the input.
 func (r *Reader) readFrom(b []byte, read func() error) error {
 	in, buf, pending := r.in, r.buf, r.pending
-	r.in, r.buf, r.pending = wire.NewReader(b), b, 0
+	r.in = wire.NewReader(b)
+	r.buf = b
+	r.pending = 0
 	err := read()
 	if r.in.Err() != nil {
 		in.Fail(r.in.Err().Error())

@@ -111,27 +111,36 @@ type okTarget struct{ value any }
 func (t *okTarget) store(r *Reader) error {
 	at := r.in.Offset()
 	var tag any
-	n, isTuple := r.tupleSize()
-	if !isTuple || n > 0 {
+	size, isTuple := r.tupleSize()
+	if !isTuple || size > 0 {
 		tag = r.Term()
 	}
 	switch {
-	case r.in.Err() != nil, tag == atomOK && !isTuple:
+	case r.in.Err() != nil:
 		return nil
-	case tag == atomOK && n == 2 && t.value == nil:
-		r.Term()
+	case tag == atomOK && !isTuple:
 		return nil
-	case tag == atomOK && n == 2:
-		return r.store(t.value)
-	case tag == atomError && n == 2:
-		return &Error{Reason: r.Term()}
+	case tag == atomOK && size == 2:
+		return t.storeValue(r)
 	case tag == atomError && !isTuple:
 		return &Error{Reason: tag}
-	case tag == atomError && n == 4:
-		step, reason := r.Term(), r.Term()
+	case tag == atomError && size == 2:
+		return &Error{Reason: r.Term()}
+	case tag == atomError && size == 4:
+		step := r.Term()
+		reason := r.Term()
 		if changes, ok := r.Term().(Map); ok {
 			return &StepError{Step: step, Err: &Error{Reason: reason}, Changes: changes}
 		}
 	}
 	return valueErrorf("expected {ok, Value} or {error, Reason}, not %s", FormatLimit(r.reread(at), 80))
+}
+
+// storeValue stores or discards the Value of {ok, Value}.
+func (t *okTarget) storeValue(r *Reader) error {
+	if t.value == nil {
+		r.Term()
+		return nil
+	}
+	return r.store(t.value)
 }

@@ -2,6 +2,7 @@ package etf
 
 import (
 	"cmp"
+	"errors"
 	"reflect"
 	"slices"
 	"strings"
@@ -70,28 +71,57 @@ func structInfoOf(t reflect.Type) (*structInfo, error) {
 	if err := info.collect(t, nil, false, make(map[reflect.Type]bool)); err != nil {
 		return nil, err
 	}
-	for i, f := range info.fields {
-		if f.ambiguous {
-			return nil, valueErrorf("%v has two fields named %s", t, string(f.name))
-		}
-		if f.former != "" && info.find(f.former) < 0 {
-			if info.former == nil {
-				info.former = make(map[string]int)
-			}
-			info.former[f.former] = i
-		}
+	if err := info.checkFields(); err != nil {
+		return nil, err
 	}
-	if len(info.fields) == 0 && t.NumField() > 0 && !info.isTuple && info.module == "" && info.rest == nil {
-		return nil, valueErrorf("%v has no exported fields; %s", t, wrapperHint)
-	}
+	info.addFormerNames()
 	info.hideShadowedInJSON()
 	info.findUnexported(t, nil, nil)
-	isMessage := isProtoMessage(t) && !hasTags(t)
-	_, hasExtensions := t.FieldByName("extensionFields")
-	info.isExtendable = isMessage && hasExtensions
-	info.isValue = isMessage && isWellKnown(t) || planOf(t).receive == byAdapter || planOf(t).receive == asText
+	info.isExtendable = isExtendable(t)
+	info.isValue = isSingleValue(t)
 	stored, _ := structInfos.LoadOrStore(t, info)
 	return stored.(*structInfo), nil
+}
+
+// checkFields returns an error if the collected fields can't represent the struct.
+func (info *structInfo) checkFields() error {
+	for _, f := range info.fields {
+		if f.ambiguous {
+			return valueErrorf("%v has two fields named %s", info.typ, string(f.name))
+		}
+	}
+	if len(info.fields) > 0 || info.rest != nil {
+		return nil
+	}
+	if info.isTuple || info.module != "" { // the tag alone says what to send
+		return nil
+	}
+	if info.typ.NumField() > 0 {
+		return valueErrorf("%v has no exported fields; %s", info.typ, wrapperHint)
+	}
+	return nil
+}
+
+// addFormerNames lets each field also match its former key, unless another field has that key.
+func (info *structInfo) addFormerNames() {
+	for i, f := range info.fields {
+		if f.former == "" || info.find(f.former) >= 0 {
+			continue
+		}
+		if info.former == nil {
+			info.former = make(map[string]int)
+		}
+		info.former[f.former] = i
+	}
+}
+
+// isSingleValue reports whether the struct t stands for one value, such as a date, rather than a group of fields.
+func isSingleValue(t reflect.Type) bool {
+	if isUntaggedMessage(t) && isWellKnown(t) {
+		return true
+	}
+	receive := planOf(t).receive
+	return receive == byAdapter || receive == asText
 }
 
 // collect adds the fields of t to info. index is the path to t from the outermost struct. open is the set of structs on that
@@ -103,63 +133,62 @@ func (info *structInfo) collect(t reflect.Type, index []int, notInJSON bool, ope
 	open[t] = true
 	defer delete(open, t)
 	var omitted []string
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for f := range t.Fields() {
 		tag, hasTag := f.Tag.Lookup("etf")
-		if f.Name == "_" {
-			if hasTag && len(index) == 0 {
-				if err := info.setStructTag(t, tag); err != nil {
-					return err
-				}
-			}
-			continue
-		}
-		if tag == "-" {
-			omitted = append(omitted, f.Name)
-			continue
-		}
+		name, _, _ := strings.Cut(tag, ",")
+		at := slices.Concat(index, f.Index)
 		notInJSON := notInJSON || f.Tag.Get("json") == "-"
-		name, options, _ := strings.Cut(tag, ",")
-		at := append(index[:len(index):len(index)], i)
-		if f.Anonymous && name == "" && isPlainStruct(f.Type) {
-			if err := info.collect(structOf(f.Type), at, notInJSON, open); err != nil {
-				return err
+		var err error
+		switch {
+		case f.Name == "_":
+			if hasTag && len(index) == 0 {
+				err = info.setStructTag(t, tag)
 			}
-			continue
+		case tag == "-":
+			omitted = append(omitted, f.Name)
+		case name == "" && isFlattened(f):
+			err = info.collect(structOf(f.Type), at, notInJSON, open)
+		case f.IsExported():
+			err = info.collectField(t, f, at, notInJSON)
 		}
-		if !f.IsExported() {
-			continue
+		if err != nil {
+			return err
 		}
-		former := ""
-		if name == "" {
-			name, former = snakeCase(f.Name), formerName(f.Name)
-		}
-		jsonName, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		field := fieldInfo{
-			name:      gen.Atom(name),
-			goName:    f.Name,
-			jsonName:  cmp.Or(jsonName, f.Name),
-			former:    former,
-			notInJSON: notInJSON,
-			index:     at,
-			encode:    lazyEncoder(f.Type),
-			decode:    lazyDecoder(f.Type),
-		}
-		if isOneof(t, f) {
-			decode := newOneofDecoder(t, f)
-			field.decode = func() decodeFunc { return decode }
-		}
-		if err := field.setOptions(f.Type, options); err != nil {
-			return valueErrorf("%v.%s: %v", t, f.Name, err)
-		}
-		if field.isRest {
-			info.rest = &field
-			continue
-		}
-		info.add(field)
 	}
 	for _, name := range omitted {
 		info.hideEmbedded(index, name)
+	}
+	return nil
+}
+
+// collectField adds the exported field f of the struct t. index is the path to f from the outermost struct.
+func (info *structInfo) collectField(t reflect.Type, f reflect.StructField, index []int, notInJSON bool) error {
+	name, options, _ := strings.Cut(f.Tag.Get("etf"), ",")
+	jsonName, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+	field := fieldInfo{
+		name:      gen.Atom(name),
+		goName:    f.Name,
+		jsonName:  cmp.Or(jsonName, f.Name),
+		notInJSON: notInJSON,
+		index:     index,
+		encode:    lazyEncoder(f.Type),
+		decode:    lazyDecoder(f.Type),
+	}
+	if name == "" {
+		field.name = gen.Atom(snakeCase(f.Name))
+		field.former = formerName(f.Name)
+	}
+	if isOneof(t, f) {
+		decode := newOneofDecoder(t, f)
+		field.decode = func() decodeFunc { return decode }
+	}
+	if err := field.setOptions(f.Type, options); err != nil {
+		return valueErrorf("%v.%s: %v", t, f.Name, err)
+	}
+	if field.isRest {
+		info.rest = &field
+	} else {
+		info.add(field)
 	}
 	return nil
 }
@@ -168,9 +197,17 @@ func (info *structInfo) collect(t reflect.Type, index []int, notInJSON bool, ope
 // from that struct's embedded structs. Otherwise, hiding a Password field could expose an embedded Password in its place.
 func (info *structInfo) hideEmbedded(index []int, name string) {
 	info.fields = slices.DeleteFunc(info.fields, func(f fieldInfo) bool {
-		isEmbedded := len(f.index) > len(index)+1 && slices.Equal(f.index[:len(index)], index)
-		return isEmbedded && (f.goName == name || string(f.name) == snakeCase(name))
+		owner := f.index[:len(f.index)-1]
+		if !isWithin(owner, index) {
+			return false
+		}
+		return f.goName == name || string(f.name) == snakeCase(name)
 	})
+}
+
+// isWithin reports whether the field at index is inside the struct at outer, at any depth.
+func isWithin(index, outer []int) bool {
+	return len(index) > len(outer) && slices.Equal(index[:len(outer)], outer)
 }
 
 // hideShadowedInJSON marks the fields of embedded structs whose JSON name is taken by a field of an outer struct.
@@ -207,7 +244,8 @@ func (info *structInfo) setStructTag(t reflect.Type, tag string) error {
 	case kind == "struct" && value != "":
 		info.module = gen.Atom("Elixir." + strings.TrimPrefix(value, "Elixir."))
 	default:
-		return valueErrorf(`%v: unknown tag etf:%q of the field _; use "struct=Module", "tuple", "tuple=name" or "keys=string"`, t, tag)
+		return valueErrorf(`%v: unknown tag etf:%q of the field _; use "struct=Module", "tuple", "tuple=name" or "keys=string"`,
+			t, tag)
 	}
 	return nil
 }
@@ -264,8 +302,17 @@ func isPlainStruct(t reflect.Type) bool {
 		return false
 	}
 	p := planOf(s)
-	return p.receive == byKind && (p.send == byKind || p.send == asError && !hasText(s, textMarshalerType))
+	if p.receive != byKind {
+		return false
+	}
+	if p.send == asError { // an Error method alone doesn't count as a custom conversion
+		return !hasText(s, textMarshalerType)
+	}
+	return p.send == byKind
 }
+
+// isFlattened reports whether f is an embedded struct whose fields count as those of the outer struct.
+func isFlattened(f reflect.StructField) bool { return f.Anonymous && isPlainStruct(f.Type) }
 
 // snakeCase converts a Go name to the style of Erlang and Elixir, such as HTTPPort to http_port and UserIDs to
 // user_ids.
@@ -278,21 +325,32 @@ func formerName(name string) string {
 	return splitWords(name, func([]rune, int) bool { return false })
 }
 
-// splitWords converts name to lower case, with underscores between the words. A run of uppercase letters starts a word. The
-// last letter of the run starts another word if a lowercase letter follows (HTTPPort), unless inInitialism reports that this
-// letter belongs to the initialism (URLs).
+// splitWords converts name to lower case, with underscores between the words.
 func splitWords(name string, inInitialism func(name []rune, i int) bool) string {
 	runes := []rune(name)
 	var b strings.Builder
 	for i, r := range runes {
-		startsWord := i > 0 && unicode.IsUpper(r) && runes[i-1] != '_' && (!unicode.IsUpper(runes[i-1]) ||
-			i+1 < len(runes) && unicode.IsLower(runes[i+1]) && !inInitialism(runes, i+1))
-		if startsWord {
+		if i > 0 && startsWord(runes, i, inInitialism) {
 			b.WriteByte('_')
 		}
 		b.WriteRune(unicode.ToLower(r))
 	}
 	return b.String()
+}
+
+// startsWord reports whether an underscore belongs before the letter at i. A run of uppercase letters starts a word. The
+// last letter of the run starts another word if a lowercase letter follows (HTTPPort), unless inInitialism reports that this
+// letter belongs to the initialism (URLs).
+func startsWord(name []rune, i int, inInitialism func(name []rune, i int) bool) bool {
+	previous := name[i-1]
+	if !unicode.IsUpper(name[i]) || previous == '_' {
+		return false
+	}
+	if !unicode.IsUpper(previous) {
+		return true
+	}
+	next := i + 1
+	return next < len(name) && unicode.IsLower(name[next]) && !inInitialism(name, next)
 }
 
 // inInitialism reports whether the lower case letter at i belongs to the initialism before it, as in URLs, IPv4 and
@@ -302,9 +360,13 @@ func inInitialism(name []rune, i int) bool {
 	switch {
 	case name[i] == 'v':
 		return len(after) > 0 && unicode.IsDigit(after[0])
-	case name[i] != 's' || len(after) > 0 && unicode.IsLower(after[0]):
+	case name[i] != 's':
 		return false
-	case len(after) == 0 || i < 3 || !unicode.IsUpper(name[i-2]) || !unicode.IsUpper(name[i-3]):
+	case len(after) == 0:
+		return true
+	case unicode.IsLower(after[0]): // the s is part of a word, as in DBUser
+		return false
+	case i < 3 || !unicode.IsUpper(name[i-2]) || !unicode.IsUpper(name[i-3]): // two capitals, as in IDsByName
 		return true
 	}
 	// In the middle of a name, "Is" and "As" are usually separate words (URLIsValid). The exceptions are the plurals of these
@@ -341,61 +403,92 @@ func newStructDecoder(t reflect.Type) decodeFunc {
 }
 
 func (info *structInfo) decodeMap(r *Reader, v reflect.Value) error {
-	at, wrapper := r.in.Offset(), r.wrapper
+	at := r.in.Offset()
+	wrapper := r.wrapper
 	r.wrapper = nil
 	keys := keySet{seen: make([]bool, len(info.fields))}
 	var rest Map
-	isOtherStruct := false
-	entries, err := r.eachPair(v.Type(), func(offset int) error {
+	entries, err := r.eachPair(info.typ, func(offset int) error {
 		key := r.in.Offset()
 		i, isModule := info.readKey(r)
+		isUnknown := i < 0
 		switch {
-		case isModule && (i < 0 || info.module != ""):
+		case isModule && isUnknown, isModule && info.module != "": // otherwise, a field stores the module
 			keys.isStruct = true
-			module := r.Term()
-			if info.module != "" && module != any(info.module) && r.in.Err() == nil || module == any(moduleNotLoaded) {
-				isOtherStruct = true
-				return valueErrorf("")
-			}
-			if info.module == "" && info.rest != nil {
-				rest = append(rest, Pair{structKey, module})
-			}
-		case i >= 0 && !keys.seen[i]:
-			keys.seen[i] = true
-			return info.fields[i].store(r, v)
-		case info.rest != nil && i < 0:
+			return info.readModule(r, &rest)
+		case isUnknown && info.rest != nil:
 			r.in.Seek(key)
 			rest = append(rest, Pair{r.Term(), r.Term()})
-		case r.strict && i < 0:
-			r.in.Seek(key)
-			return info.unknown(r, r.Term())
-		case i < 0 && info.hasHiddenData():
-			r.in.Seek(key)
-			var name string
-			if term := r.Term(); Convert(term, &name) == nil && info.traits().dataKeys[name] {
-				return withPath(unexportedError(info.typ, "keeps"), name)
-			}
-			fallthrough
-		default: // skip unknown keys, and repeated keys in a keyword list (the first value wins)
-			if i < 0 {
-				keys.ignore(offset)
-			}
+			return nil
+		case isUnknown:
+			keys.ignore(offset)
+			return info.skipUnknown(r, key)
+		case keys.seen[i]: // in a keyword list, the first value wins
 			r.skip()
+			return nil
 		}
-		return nil
+		keys.seen[i] = true
+		return info.fields[i].store(r, v)
 	})
-	if isOtherStruct {
-		return r.mismatch(at, v.Type())
+	if err == errOtherStruct {
+		return r.mismatch(at, info.typ)
 	}
-	if err == nil && r.in.Err() == nil {
-		if !entries.mayIgnoreKeyless(slices.Contains(keys.seen, true), info.rest != nil) {
-			return r.mismatch(at, cmp.Or(wrapper, v.Type()))
-		}
-		err = info.check(r, v, at, &keys, wrapper)
-	}
-	if err != nil || info.rest == nil {
+	if err != nil {
 		return err
 	}
+	if r.in.Err() == nil { // the keys of invalid data are incomplete
+		if info.isForOtherType(&keys, entries, wrapper != nil) {
+			return r.mismatch(at, cmp.Or(wrapper, info.typ))
+		}
+		if err := info.checkMissing(r, v, &keys); err != nil {
+			return err
+		}
+	}
+	if info.rest != nil {
+		return info.storeRest(v, rest)
+	}
+	return nil
+}
+
+// errOtherStruct stops decodeMap, which then reports the whole map.
+var errOtherStruct = errors.New("another Elixir struct")
+
+// readModule reads the value of the key __struct__. It adds the pair to rest if the struct keeps it there.
+func (info *structInfo) readModule(r *Reader, rest *Map) error {
+	module := r.Term()
+	switch {
+	case r.in.Err() != nil:
+		return nil
+	case module == any(moduleNotLoaded):
+		return errOtherStruct
+	case info.module != "" && module != any(info.module):
+		return errOtherStruct
+	case info.module == "" && info.rest != nil:
+		*rest = append(*rest, Pair{structKey, module})
+	}
+	return nil
+}
+
+// skipUnknown skips the value of a key that matches no field, unless that key is an error. key is its offset.
+func (info *structInfo) skipUnknown(r *Reader, key int) error {
+	if r.strict {
+		r.in.Seek(key)
+		return info.unknown(r, r.Term())
+	}
+	if info.hasHiddenData() {
+		r.in.Seek(key)
+		var name string
+		err := Convert(r.Term(), &name)
+		if err == nil && info.traits().dataKeys[name] {
+			return withPath(unexportedError(info.typ, "keeps"), name)
+		}
+	}
+	r.skip()
+	return nil
+}
+
+// storeRest sets the field of v that is tagged "rest".
+func (info *structInfo) storeRest(v reflect.Value, rest Map) error {
 	field, err := info.rest.in(v)
 	if err != nil {
 		return withPath(err, string(info.rest.name))
@@ -405,34 +498,47 @@ func (info *structInfo) decodeMap(r *Reader, v reflect.Value) error {
 }
 
 func (info *structInfo) decodeTuple(r *Reader, v reflect.Value) error {
-	at, t := r.in.Offset(), v.Type()
+	at := r.in.Offset()
 	r.wrapper = nil
-	n, ok := r.tupleSize()
+	size, ok := r.tupleSize()
 	if !ok {
-		return r.mismatch(at, t)
+		return r.mismatch(at, info.typ)
 	}
-	tags := 0
-	if info.tagged {
-		tags = 1
+	if size != info.tupleSize() {
+		return info.wrongSize(r, at, size)
 	}
-	if want := len(info.fields) + tags; n != want {
-		if info.tagged && n > 0 && r.Term() != any(info.tag) {
-			return info.wrongTag(r, at)
+	firstField := size - len(info.fields)
+	return r.each("tuple", size, 1, func(i, _ int) error {
+		if i >= firstField {
+			return info.fields[i-firstField].store(r, v)
 		}
-		return valueErrorf("%s has %d elements, but %v needs %d", r.describe(r.reread(at)), n, t, want)
-	}
-	return r.each("tuple", n, 1, func(i, _ int) error {
-		if i < tags {
-			if tag, ok := r.Term().(gen.Atom); !ok || tag != info.tag {
-				return info.wrongTag(r, at)
-			}
-			return nil
-		}
-		return info.fields[i-tags].store(r, v)
+		return info.readTag(r, at)
 	})
 }
 
-// wrongTag returns the error for the tuple at the given offset, which is not the struct's record.
-func (info *structInfo) wrongTag(r *Reader, at int) error {
+// tupleSize returns the size of the tuple that the struct is encoded as.
+func (info *structInfo) tupleSize() int {
+	if info.tagged {
+		return 1 + len(info.fields)
+	}
+	return len(info.fields)
+}
+
+// wrongSize returns the error for the tuple at the given offset, whose size has been read. For another record, the tag
+// says more than the size.
+func (info *structInfo) wrongSize(r *Reader, at, size int) error {
+	if info.tagged && size > 0 {
+		if err := info.readTag(r, at); err != nil {
+			return err
+		}
+	}
+	return valueErrorf("%s has %d elements, but %v needs %d", r.describe(r.reread(at)), size, info.typ, info.tupleSize())
+}
+
+// readTag reads the first element of the tuple at the given offset, which must be the name of the struct's record.
+func (info *structInfo) readTag(r *Reader, at int) error {
+	if tag, ok := r.Term().(gen.Atom); ok && tag == info.tag {
+		return nil
+	}
 	return valueErrorf("%s doesn't start with the atom %s of %v", r.describe(r.reread(at)), Format(info.tag), info.typ)
 }

@@ -210,8 +210,8 @@ func (p *printer) record(r Record, depth int) {
 
 func (p *printer) ref(r gen.Ref) {
 	p.text("#Ref<", string(r.Node))
-	words, n := []uint64{r.ID[0], r.ID[1], r.ID[2]}, int(r.ID[2]>>32)
-	if n > 0 { // see refToWire
+	words := []uint64{r.ID[0], r.ID[1], r.ID[2]}
+	if n := int(r.ID[2] >> 32); n > 0 { // see refToWire
 		words = []uint64{
 			r.ID[0] & math.MaxUint32, r.ID[0] >> 32, r.ID[1] & math.MaxUint32, r.ID[1] >> 32, r.ID[2] & math.MaxUint32,
 		}
@@ -259,7 +259,7 @@ func (p *printer) char(r, quote rune) {
 		p.buf = append(p.buf, '\\', "ntvbrfed"[i])
 		return
 	}
-	if r < ' ' || r >= 0x80 && r < 0xa0 {
+	if unicode.IsControl(r) { // in octal
 		p.buf = append(p.buf, '\\', '0'+byte(r>>6), '0'+byte(r>>3&7), '0'+byte(r&7))
 		return
 	}
@@ -269,7 +269,9 @@ func (p *printer) char(r, quote rune) {
 // formatFloat returns the shortest string that Erlang parses as f.
 func formatFloat(f float64) string {
 	format := byte('f')
-	if abs := math.Abs(f); abs >= 1e16 || abs < 1e-5 && abs > 0 {
+	abs := math.Abs(f)
+	isTiny := abs > 0 && abs < 1e-5
+	if isTiny || abs >= 1e16 {
 		format = 'e'
 	}
 	text := strconv.FormatFloat(f, format, -1, 64)
@@ -301,13 +303,29 @@ func printable(l List) ([]rune, bool) {
 }
 
 func isPrintable(c int64) bool {
-	return c >= ' ' && c <= '~' || c >= 0xa0 && c <= 0xff || c >= '\b' && c <= '\r' || c == 0x1b
+	switch {
+	case c >= ' ' && c <= '~': // ASCII
+		return true
+	case c >= 0xa0 && c <= 0xff: // the rest of Latin-1
+		return true
+	case c >= '\b' && c <= '\r', c == escapeChar: // these have an escape sequence
+		return true
+	}
+	return false
+}
+
+const escapeChar = 0x1b
+
+// isUnprintable reports whether a character keeps a binary from being printed as a string.
+func isUnprintable(r rune) bool {
+	if r <= unicode.MaxLatin1 {
+		return !isPrintable(int64(r))
+	}
+	return r == utf8.RuneError || !unicode.IsPrint(r)
 }
 
 func (p *printer) binary(b []byte) {
-	if len(b) == 0 || bytes.ContainsFunc(b, func(r rune) bool {
-		return r == utf8.RuneError || !isPrintable(int64(r)) && (r <= 0xff || !unicode.IsPrint(r))
-	}) {
+	if len(b) == 0 || bytes.ContainsFunc(b, isUnprintable) {
 		p.text("<<")
 		p.bytes(b)
 		p.text(">>")

@@ -163,12 +163,14 @@ func (p *elixirPrinter) list(l List, depth int) {
 func isKeywordList(l List) bool {
 	return len(l) > 0 && !slices.ContainsFunc(l, func(v any) bool {
 		pair, ok := v.(Tuple)
-		if !ok || len(pair) != 2 {
-			return true
-		}
-		a, ok := pair[0].(gen.Atom)
-		return !ok || strings.HasPrefix(string(a), "Elixir.")
+		return !ok || len(pair) != 2 || !isKeywordKey(pair[0])
 	})
+}
+
+// isKeywordKey reports whether Elixir prints a pair with this key as key: value.
+func isKeywordKey(key any) bool {
+	a, ok := key.(gen.Atom)
+	return ok && !strings.HasPrefix(string(a), "Elixir.")
 }
 
 // printedPair is a pair with the text of its key.
@@ -197,10 +199,7 @@ func (p *elixirPrinter) mapTerm(m Map, depth int) {
 		p.atom(name)
 		pairs = slices.DeleteFunc(pairs, func(pair printedPair) bool { return pair.Key == structKey })
 	}
-	allAtoms := !slices.ContainsFunc(pairs, func(pair printedPair) bool {
-		a, ok := pair.Key.(gen.Atom)
-		return !ok || strings.HasPrefix(string(a), "Elixir.")
-	})
+	allAtoms := !slices.ContainsFunc(pairs, func(pair printedPair) bool { return !isKeywordKey(pair.Key) })
 	p.text("{")
 	p.each(len(pairs), func(i int) {
 		if allAtoms {
@@ -223,14 +222,18 @@ func (p *elixirPrinter) binary(b []byte) {
 	p.text(">>")
 }
 
-func isElixirPrintable(r rune) bool { return r >= '\a' && r <= '\r' || r == 0x1b || unicode.IsPrint(r) }
+func isElixirPrintable(r rune) bool {
+	hasEscape := r >= '\a' && r <= '\r'
+	return hasEscape || r == escapeChar || unicode.IsPrint(r)
+}
 
 // charlist returns the characters of l if IEx would print it as a charlist.
 func charlist(l List) ([]byte, bool) {
 	var s []byte
 	for _, v := range l {
 		c, ok := v.(int64)
-		if !ok || c < 0 || c > '~' || !isElixirPrintable(rune(c)) {
+		isASCII := ok && c >= 0 && c <= '~'
+		if !isASCII || !isElixirPrintable(rune(c)) {
 			return nil, false
 		}
 		s = append(s, byte(c))
@@ -238,20 +241,21 @@ func charlist(l List) ([]byte, bool) {
 	return s, len(s) > 0
 }
 
-// elixirEscapes consists of pairs: the letter after a backslash, and the character that it stands for.
-const elixirEscapes = "a\ab\bd\x7fe\x1bf\fn\nr\rs t\tv\v"
+// elixirEscapes has the escape sequences of control characters.
+var elixirEscapes = [' ']string{
+	'\a': `\a`, '\b': `\b`, '\t': `\t`, '\n': `\n`, '\v': `\v`, '\f': `\f`, '\r': `\r`, escapeChar: `\e`,
+}
 
 func quoteElixir(s string) string {
 	var b strings.Builder
 	b.WriteByte('"')
 	for i, r := range s {
-		switch at := strings.IndexByte(elixirEscapes, byte(r)); {
-		case r == '"' || r == '\\' || r == '#' && strings.HasPrefix(s[i:], "#{"):
+		switch {
+		case r == '"', r == '\\', strings.HasPrefix(s[i:], "#{"):
 			b.WriteByte('\\')
 			b.WriteRune(r)
-		case r < ' ' && at >= 0 && at%2 == 1:
-			b.WriteByte('\\')
-			b.WriteByte(elixirEscapes[at-1])
+		case r < ' ' && elixirEscapes[r] != "":
+			b.WriteString(elixirEscapes[r])
 		case !unicode.IsPrint(r):
 			fmt.Fprintf(&b, `\u{%X}`, r)
 		default:

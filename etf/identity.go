@@ -114,8 +114,13 @@ func (id *Identity) refToWire(r gen.Ref) (words [maxRefWords]uint32, n int, crea
 	if err != nil {
 		return words, 0, 0, err
 	}
-	if n = int(r.ID[2] >> 32); n == 0 {
-		if r.ID[0] > math.MaxUint32 || r.ID[1] > math.MaxUint32 || own && r.ID[1] >= ergoRefWord1 {
+	n = int(r.ID[2] >> 32)
+	if n == 0 { // created by Ergo
+		maxWord1 := uint64(math.MaxUint32)
+		if own {
+			maxWord1 = ergoRefWord1 - 1
+		}
+		if r.ID[0] > math.MaxUint32 || r.ID[1] > maxWord1 {
 			return words, 0, 0, errors.New("word out of range")
 		}
 		words[0] = uint32(r.ID[0])
@@ -262,7 +267,8 @@ func (e *Encoder) fun(dst []byte, f Fun, depth int) (_ []byte, err error) {
 		return dst, valueErrorf("fun with arity %d and %d free variables; the maximum is 255", f.Arity, len(f.Free))
 	}
 	if !isSmall(f.OldIndex) || !isSmall(f.OldUniq) {
-		return dst, valueErrorf("fun with the old index %d and the old uniq %d; both must have at most 60 bits", f.OldIndex, f.OldUniq)
+		return dst, valueErrorf("fun with the old index %d and the old uniq %d; both must have at most 60 bits",
+			f.OldIndex, f.OldUniq)
 	}
 	start := len(dst) + 1
 	dst = append(dst, tagNewFun, 0, 0, 0, 0, byte(f.Arity))

@@ -55,11 +55,14 @@ func decodeJSONNumber(r *Reader, v reflect.Value) error {
 // encodeRawJSON appends a json.RawMessage as text. With Encoder.ForJSON, it appends the parsed value instead.
 func encodeRawJSON(e *Encoder, dst []byte, v reflect.Value, depth int) ([]byte, error) {
 	text := v.Bytes()
-	if !e.ForJSON || len(text) > 0 && !json.Valid(text) {
+	if !e.ForJSON {
 		return appendBinary(dst, text)
 	}
 	if len(text) == 0 {
 		return e.append(dst, nil, depth)
+	}
+	if !json.Valid(text) {
+		return appendBinary(dst, text)
 	}
 	value, err := parseJSON(text)
 	if err != nil {

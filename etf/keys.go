@@ -31,32 +31,42 @@ func (k *keySet) ignore(offset int) {
 // offsets returns the offsets of the ignored keys.
 func (k *keySet) offsets() []int { return k.ignored[:k.count] }
 
-// check returns an error if the keys of a map don't fit the struct v. at is the offset of the map. For wrapper, see
-// Reader.wrapper.
-func (info *structInfo) check(r *Reader, v reflect.Value, at int, keys *keySet, wrapper reflect.Type) error {
-	isComplete := !slices.Contains(keys.seen, false)
-	// A map that matches none of the fields is normally accepted. But if needsKey is true, such a map was probably meant for
-	// another type, so it is rejected.
-	needsKey := wrapper != nil || !isComplete && (keys.isStruct || info.isValue || info.hasHiddenData())
-	if needsKey && keys.count > 0 && !slices.Contains(keys.seen, true) && info.rest == nil {
-		if wrapper == nil {
-			wrapper = v.Type()
-		}
-		return r.mismatch(at, wrapper)
+// hasField reports whether any key has matched a field.
+func (k *keySet) hasField() bool { return slices.Contains(k.seen, true) }
+
+// isComplete reports whether the map has a key for every field.
+func (k *keySet) isComplete() bool { return !slices.Contains(k.seen, false) }
+
+// isForOtherType reports whether a map or list that the struct could accept was probably meant for another type, because
+// none of its keys matches a field. isWrapped reports whether Reader.wrapper was set.
+func (info *structInfo) isForOtherType(keys *keySet, entries entryCounts, isWrapped bool) bool {
+	switch {
+	case keys.hasField():
+		return false
+	case info.rest != nil:
+		return !entries.fitsMap()
+	case entries.keyless > 0: // the data is in those terms, as in [ok, #{id => 1}]
+		return true
+	case keys.count == 0:
+		return false
+	case isWrapped:
+		return true
+	case len(info.fields) == 0:
+		return false
 	}
-	if isComplete {
+	// An ordinary struct accepts a map with only unknown keys.
+	return keys.isStruct || info.isValue || info.hasHiddenData()
+}
+
+// checkMissing returns an error if the struct v can't do without one of the keys that the map lacks.
+func (info *structInfo) checkMissing(r *Reader, v reflect.Value, keys *keySet) error {
+	if keys.isComplete() {
 		return nil
 	}
 	if r.checkSpelling && !keys.isStruct { // Elixir's compiler already catches typos in a struct's keys
-		end := r.in
-		for _, at := range keys.offsets() {
-			r.in = end // start from the end, because Seek can only move backward
-			r.in.Seek(at)
-			if i := info.misspelled(r, keys.seen); i >= 0 {
-				return r.unknownKey(r.reread(at), string(info.fields[i].name))
-			}
+		if err := info.checkSpelling(r, keys); err != nil {
+			return err
 		}
-		r.in = end
 	}
 	for i, f := range info.fields {
 		if f.required && !keys.seen[i] {
@@ -64,6 +74,20 @@ func (info *structInfo) check(r *Reader, v reflect.Value, at int, keys *keySet, 
 		}
 	}
 	return info.checkFlag(v, keys.seen)
+}
+
+// checkSpelling returns an error if an ignored key resembles a missing one.
+func (info *structInfo) checkSpelling(r *Reader, keys *keySet) error {
+	end := r.in
+	for _, at := range keys.offsets() {
+		r.in = end // start from the end, because Seek can only move backward
+		r.in.Seek(at)
+		if i := info.misspelled(r, keys.seen); i >= 0 {
+			return r.unknownKey(r.reread(at), string(info.fields[i].name))
+		}
+	}
+	r.in = end
+	return nil
 }
 
 // misspelled reads an unknown key. It returns the index of a similarly named field that is absent from the map, or -1.
@@ -199,5 +223,11 @@ func (info *structInfo) has(key any) bool {
 		return ok && info.find(text) >= 0
 	}
 	a, ok := key.(gen.Atom)
-	return ok && (info.find(string(a)) >= 0 || a == structKey && info.module != "")
+	if !ok {
+		return false
+	}
+	if a == structKey && info.module != "" {
+		return true
+	}
+	return info.find(string(a)) >= 0
 }

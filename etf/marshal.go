@@ -141,7 +141,8 @@ func (p *plan) newEncoder(t reflect.Type) encodeFunc {
 
 // termOf returns the term that encode would append for v.
 func (e *Encoder) termOf(encode encodeFunc, v reflect.Value, depth int) (term any, err error) {
-	data, err := encode(&Encoder{ForJSON: e.ForJSON, Dropped: e.Dropped, NilAsUndefined: e.NilAsUndefined, internal: true}, nil, v, depth)
+	internal := &Encoder{ForJSON: e.ForJSON, Dropped: e.Dropped, NilAsUndefined: e.NilAsUndefined, internal: true}
+	data, err := encode(internal, nil, v, depth)
 	if err == nil {
 		err = (&Decoder{internal: true}).unmarshal(data, &term)
 	}
@@ -265,7 +266,8 @@ func isBytes(t reflect.Type) bool {
 }
 
 func newMapEncoder(t reflect.Type) encodeFunc {
-	unique, value := hasUniqueTerms(t.Key()), lazyEncoder(t.Elem())
+	unique := hasUniqueTerms(t.Key())
+	value := lazyEncoder(t.Elem())
 	var key encodeFunc
 	if unique {
 		key = planOf(t.Key()).newEncoder(t.Key()) // skip the JSON filter, since MarshalJSON isn't used for keys
@@ -284,7 +286,8 @@ func newMapEncoder(t reflect.Type) encodeFunc {
 		}
 		dst = binary.BigEndian.AppendUint32(append(dst, tagMap), uint32(len(keys)))
 		for _, k := range keys {
-			if dst, err = key(e, dst, k, depth-1); err == nil {
+			dst, err = key(e, dst, k, depth-1)
+			if err == nil {
 				dst, err = value()(e, dst, v.MapIndex(k), depth-1)
 			}
 			if err != nil {
@@ -297,7 +300,14 @@ func newMapEncoder(t reflect.Type) encodeFunc {
 
 // hasUniqueTerms reports whether distinct values of t always encode to distinct terms.
 func hasUniqueTerms(t reflect.Type) bool {
-	return (t.Kind() == reflect.String || t.Kind() <= reflect.Float64) && (planOf(t).isPlain() || t == atomType)
+	if t == atomType {
+		return true
+	}
+	isBoolOrNumber := t.Kind() <= reflect.Float64
+	if isBoolOrNumber || t.Kind() == reflect.String {
+		return planOf(t).isPlain()
+	}
+	return false
 }
 
 // sortedKeys returns the keys of a map. It sorts strings and integers, so that equal maps have equal encodings.
@@ -328,7 +338,8 @@ func newStructEncoder(t reflect.Type) encodeFunc {
 	}
 	if info.module != "" && info.find(string(structKey)) >= 0 {
 		return func(_ *Encoder, dst []byte, _ reflect.Value, _ int) ([]byte, error) {
-			return dst, valueErrorf("%v has a tag for %s and the field %s; remove one of them", t, string(info.module), string(structKey))
+			return dst, valueErrorf("%v has a tag for %s and the field %s; remove one of them",
+				t, string(info.module), string(structKey))
 		}
 	}
 	encode := info.appendMap
@@ -349,6 +360,7 @@ func newStructEncoder(t reflect.Type) encodeFunc {
 	}
 }
 
+// appendMap appends the struct v as a map, or as a keyword list if info.isKeywords is set.
 func (info *structInfo) appendMap(e *Encoder, dst []byte, v reflect.Value, depth int) (_ []byte, err error) {
 	if e.canonical {
 		var term any
@@ -357,28 +369,22 @@ func (info *structInfo) appendMap(e *Encoder, dst []byte, v reflect.Value, depth
 		}
 		return e.append(dst, term, depth)
 	}
-	at, n := len(dst), 0
-	dst = append(dst, tagMap, 0, 0, 0, 0)
+	header := len(dst)
+	dst = append(dst, tagMap, 0, 0, 0, 0) // the size is filled in below
+	size := 0
 	if info.module != "" {
-		n++
-		if dst, err = e.AppendAtom(dst, structKey); err == nil {
-			dst, err = e.AppendAtom(dst, info.module)
-		}
-		if err != nil {
+		if dst, err = info.appendModule(e, dst); err != nil {
 			return dst, err
 		}
+		size++
 	}
 	for i := range info.fields {
 		f := &info.fields[i]
-		field, err := v.FieldByIndexErr(f.index)
-		isNil := err != nil // the field is inside a nil embedded pointer
-		if isNil || e.ForJSON && (f.notInJSON || f.isShadowed) || f.omitEmpty && isEmpty(field) || f.omitZero && isZero(field) {
+		field, isSent := f.valueToSend(e, v)
+		if !isSent {
 			continue
 		}
-		n++
-		if info.isKeywords {
-			dst = append(dst, tagSmallTuple, 2)
-		}
+		dst = info.startPair(dst)
 		if info.stringKeys {
 			dst, err = appendBinary(dst, string(f.name))
 		} else {
@@ -390,28 +396,70 @@ func (info *structInfo) appendMap(e *Encoder, dst []byte, v reflect.Value, depth
 		if dst, err = f.encode()(e, dst, field, depth); err != nil {
 			return dst, withPath(err, string(f.name))
 		}
+		size++
 	}
-	if info.rest != nil && !(info.rest.notInJSON && e.ForJSON) {
-		rest, err := info.restOf(v)
-		if err != nil {
+	if info.rest != nil {
+		var pairs int
+		if dst, pairs, err = info.appendRest(e, dst, v, depth); err != nil {
 			return dst, err
 		}
-		for _, p := range rest {
-			n++
-			if info.isKeywords {
-				dst = append(dst, tagSmallTuple, 2)
-			}
-			if dst, err = e.elements(dst, []any{p.Key, p.Value}, depth); err != nil {
-				return dst, withPath(err, string(info.rest.name))
-			}
-		}
+		size += pairs
 	}
-	binary.BigEndian.PutUint32(dst[at+1:], uint32(n))
+	binary.BigEndian.PutUint32(dst[header+1:], uint32(size))
 	if info.isKeywords {
-		dst[at] = tagList
+		dst[header] = tagList
 		dst = append(dst, tagNil)
 	}
 	return dst, nil
+}
+
+// appendModule appends the __struct__ key and its value.
+func (info *structInfo) appendModule(e *Encoder, dst []byte) ([]byte, error) {
+	dst, err := e.AppendAtom(dst, structKey)
+	if err != nil {
+		return dst, err
+	}
+	return e.AppendAtom(dst, info.module)
+}
+
+// startPair appends what precedes a key and its value: a tuple header in a keyword list, and nothing in a map.
+func (info *structInfo) startPair(dst []byte) []byte {
+	if info.isKeywords {
+		return append(dst, tagSmallTuple, 2)
+	}
+	return dst
+}
+
+// valueToSend returns field f of the struct v, and reports whether it belongs in the struct's map.
+func (f *fieldInfo) valueToSend(e *Encoder, v reflect.Value) (reflect.Value, bool) {
+	field, err := v.FieldByIndexErr(f.index)
+	switch {
+	case err != nil: // the field is inside a nil embedded pointer
+		return field, false
+	case e.ForJSON && f.notInJSON, e.ForJSON && f.isShadowed:
+		return field, false
+	case f.omitEmpty && isEmpty(field), f.omitZero && isZero(field):
+		return field, false
+	}
+	return field, true
+}
+
+// appendRest appends the pairs in the field tagged "rest", and returns their number.
+func (info *structInfo) appendRest(e *Encoder, dst []byte, v reflect.Value, depth int) ([]byte, int, error) {
+	if e.ForJSON && info.rest.notInJSON {
+		return dst, 0, nil
+	}
+	rest, err := info.restOf(v)
+	if err != nil {
+		return dst, 0, err
+	}
+	for _, p := range rest {
+		dst = info.startPair(dst)
+		if dst, err = e.elements(dst, []any{p.Key, p.Value}, depth); err != nil {
+			return dst, 0, withPath(err, string(info.rest.name))
+		}
+	}
+	return dst, len(rest), nil
 }
 
 // restOf returns the pairs in the field tagged "rest". It fails if a key occurs twice or is the key of another field.
@@ -432,10 +480,7 @@ func (info *structInfo) restOf(v reflect.Value) (Map, error) {
 }
 
 func (info *structInfo) appendTuple(e *Encoder, dst []byte, v reflect.Value, depth int) (_ []byte, err error) {
-	n := len(info.fields)
-	if info.tagged {
-		n++
-	}
+	n := info.tupleSize()
 	if n > 255 {
 		return dst, valueErrorf("%v has more than 255 fields, too many for a tuple", v.Type())
 	}

@@ -47,11 +47,18 @@ func (e *Encoder) marshaler(dst []byte, m Marshaler, depth int) ([]byte, error) 
 	if err != nil {
 		return dst, err
 	}
-	if t := reflect.TypeOf(m); t.Kind() == reflect.Pointer && t.Elem() == reflect.TypeOf(v) && !t.Elem().Implements(marshalerType) {
-		// The method returned a copy of its receiver. Encode the copy without calling MarshalETF, to avoid endless recursion.
-		return withJSONFilter(t.Elem(), newKindEncoder(t.Elem()))(e, dst, reflect.ValueOf(v), depth-1)
+	if isCopyOfReceiver(v, m) { // calling MarshalETF on the copy would never end
+		t := reflect.TypeOf(v)
+		encode := withJSONFilter(t, newKindEncoder(t))
+		return encode(e, dst, reflect.ValueOf(v), depth-1)
 	}
 	return e.append(dst, v, depth-1)
+}
+
+// isCopyOfReceiver reports whether m's method has a pointer receiver, and result has the type that it points to.
+func isCopyOfReceiver(result any, m Marshaler) bool {
+	t := reflect.TypeOf(m)
+	return t.Kind() == reflect.Pointer && t.Elem() == reflect.TypeOf(result) && !t.Elem().Implements(marshalerType)
 }
 
 func callMarshaler(m Marshaler) (any, error) {
@@ -94,9 +101,19 @@ func hasText(t, method reflect.Type) bool {
 	if t.Kind() == reflect.Pointer || t.Kind() == reflect.Interface || !reflect.PointerTo(t).Implements(method) {
 		return false
 	}
-	return t.Kind() != reflect.Struct || !hasField(t, func(f reflect.StructField) bool {
-		return hasTag(f) || f.Anonymous && t.NumField() > 1 && implements(f.Type, method)
-	})
+	if t.Kind() != reflect.Struct {
+		return true
+	}
+	if hasTags(t) {
+		return false
+	}
+	isEmbedded := hasField(t, func(f reflect.StructField) bool { return promotes(f, method) })
+	return !isEmbedded || t.NumField() == 1
+}
+
+// promotes reports whether f is an embedded field that has the given method.
+func promotes(f reflect.StructField, method reflect.Type) bool {
+	return f.Anonymous && implements(f.Type, method)
 }
 
 // implements reports whether t or *t implements an interface.
@@ -114,13 +131,18 @@ func encodesItself(t reflect.Type, method reflect.Type) bool {
 	if s == nil {
 		return true
 	}
-	embedded, others := false, false
+	var isEmbedded, hasOthers bool
 	for f := range s.Fields() {
-		isOrigin := f.Anonymous && implements(f.Type, method)
-		embedded = embedded || isOrigin
-		others = others || !isOrigin && f.IsExported() && f.Tag.Get("etf") != "-"
+		if promotes(f, method) {
+			isEmbedded = true
+		} else if f.IsExported() && f.Tag.Get("etf") != "-" {
+			hasOthers = true
+		}
 	}
-	return !embedded || !others || declares(s, method.Method(0).Name)
+	if isEmbedded && hasOthers {
+		return declares(s, method.Method(0).Name)
+	}
+	return true
 }
 
 // declares reports whether a struct type declares a method itself, rather than getting it from an embedded type. It
@@ -164,14 +186,20 @@ func marshalText(v reflect.Value) ([]byte, error) {
 
 // embedsText reports whether t is a struct that gets a text method from its only field, an embedded pointer.
 func embedsText(t reflect.Type, method string) bool {
-	return t.Kind() == reflect.Struct && t.NumField() == 1 && t.Field(0).Anonymous &&
-		t.Field(0).Type.Kind() == reflect.Pointer && !declares(t, method)
+	if t.Kind() != reflect.Struct || t.NumField() != 1 {
+		return false
+	}
+	f := t.Field(0)
+	return f.Anonymous && f.Type.Kind() == reflect.Pointer && !declares(t, method)
 }
 
 func newTextEncoder(t reflect.Type) encodeFunc {
 	isEmbedded := embedsText(t, "MarshalText")
 	return func(e *Encoder, dst []byte, v reflect.Value, depth int) ([]byte, error) {
-		if v.Kind() == reflect.Slice && v.IsNil() || isEmbedded && v.Field(0).IsNil() {
+		if v.Kind() == reflect.Slice && v.IsNil() {
+			return e.append(dst, nil, depth)
+		}
+		if isEmbedded && v.Field(0).IsNil() {
 			return e.append(dst, nil, depth)
 		}
 		text, err := marshalText(v)
@@ -183,7 +211,8 @@ func newTextEncoder(t reflect.Type) encodeFunc {
 }
 
 func newTextDecoder(t reflect.Type) decodeFunc {
-	decode := decodeText(t, newKindDecoder(t))
+	d := &textDecoder{typ: t, plain: newKindDecoder(t), takesMaps: takesMaps(t), takesInet: isAddress(t)}
+	decode := d.decode
 	switch {
 	case embedsText(t, "UnmarshalText"):
 		return nullable(func(r *Reader, v reflect.Value) error {
@@ -198,48 +227,71 @@ func newTextDecoder(t reflect.Type) decodeFunc {
 	return decode
 }
 
-// decodeText returns a decoder that passes strings, and string-like terms such as a Decimal, to UnmarshalText. If t is a
-// struct, numbers are passed as text too. Other terms, such as maps or the raw bytes of a UUID, are passed to plain.
-func decodeText(t reflect.Type, plain decodeFunc) decodeFunc {
-	isStruct, takesMaps := t.Kind() == reflect.Struct, t.Kind() == reflect.Map
-	if isStruct {
+// takesMaps reports whether a map can be decoded into t by its kind.
+func takesMaps(t reflect.Type) bool {
+	if t.Kind() == reflect.Struct {
 		_, err := structInfoOf(t)
-		takesMaps = err == nil
+		return err == nil
 	}
-	takesInet := isAddress(t)
-	return func(r *Reader, v reflect.Value) error {
-		if module, isMap := r.module(); isMap && takesMaps && !isScalar(module) {
-			return plain(r, v)
-		}
-		start := *r
-		if isStruct && r.isNull() {
-			*r = start
-			return r.misfit(r.Term(), t)
-		}
-		read := r.text
-		if isStruct {
-			read = r.decimal
-		}
-		if tag, _, _ := r.in.Peek2(); tag == tagSmallTuple && takesInet {
-			read = func() (string, bool) { return r.inetText(t) }
-		}
-		isNumber := r.isNumber()
-		text, ok := read()
-		if r.in.Err() != nil {
+	return t.Kind() == reflect.Map
+}
+
+// textDecoder passes strings, and string-like terms such as a Decimal, to UnmarshalText. If the type is a struct, numbers
+// are passed as text too.
+type textDecoder struct {
+	typ       reflect.Type
+	plain     decodeFunc // decodes other terms, such as maps or the raw bytes of a UUID
+	takesMaps bool
+	takesInet bool // see isAddress
+}
+
+func (d *textDecoder) decode(r *Reader, v reflect.Value) error {
+	if module, isMap := r.module(); isMap && d.takesMaps && !isScalar(module) {
+		return d.plain(r, v)
+	}
+	start := *r
+	isStruct := v.Kind() == reflect.Struct
+	if isStruct && r.isNull() {
+		*r = start
+		return r.misfit(r.Term(), d.typ)
+	}
+	isNumber := r.isNumber()
+	text, isText := d.read(r, isStruct)
+	if r.in.Err() != nil {
+		return nil
+	}
+	var err error
+	if isText {
+		err = unmarshalOwnText(v, text, isNumber)
+		if err == nil {
 			return nil
 		}
-		var err error
-		if ok {
-			if err = unmarshalOwnText(v, text, isNumber); err == nil {
-				return nil
-			}
-		}
-		*r = start
-		if isStruct || ok && (t.Kind() != reflect.Array || t.Len() != len(text) || isMeantAsText(text)) {
-			return &ValueError{What: r.misfit(r.Term(), t).What, Err: err}
-		}
-		return plain(r, v)
 	}
+
+	*r = start
+	if !isText && !isStruct {
+		return d.plain(r, v)
+	}
+	if isText && isRawBytes(text, d.typ) {
+		return d.plain(r, v)
+	}
+	return &ValueError{What: r.misfit(r.Term(), d.typ).What, Err: err}
+}
+
+// read reads the next term as text.
+func (d *textDecoder) read(r *Reader, takesNumbers bool) (string, bool) {
+	if tag, _, _ := r.in.Peek2(); tag == tagSmallTuple && d.takesInet {
+		return r.inetText(d.typ)
+	}
+	if takesNumbers {
+		return r.decimal()
+	}
+	return r.text()
+}
+
+// isRawBytes reports whether a binary that UnmarshalText has rejected is meant as the bytes of the array type t.
+func isRawBytes(s string, t reflect.Type) bool {
+	return t.Kind() == reflect.Array && t.Len() == len(s) && !isMeantAsText(s)
 }
 
 // unmarshalOwnText calls UnmarshalText. If isNumber is set, it checks that no digits were lost.
@@ -260,10 +312,17 @@ func unmarshalOwnText(v reflect.Value, text string, isNumber bool) error {
 	if !isNumber || !canCheck {
 		return nil
 	}
-	if d, ok := parseDecimal(text); ok && d.inRange() { // marshaling an out-of-range number could produce a huge string
-		if back, err := m.MarshalText(); err == nil && differs(text, string(back)) {
-			return fmt.Errorf("it would become %.40s", back)
-		}
+	return checkDigits(m, text)
+}
+
+// checkDigits returns an error if m, which was read from the number in text, has another value.
+func checkDigits(m encoding.TextMarshaler, text string) error {
+	if d, ok := parseDecimal(text); !ok || !d.inRange() { // marshaling an out-of-range number could produce a huge string
+		return nil
+	}
+	back, err := m.MarshalText()
+	if err == nil && differs(text, string(back)) {
+		return fmt.Errorf("it would become %.40s", back)
 	}
 	return nil
 }
@@ -284,8 +343,11 @@ func makeRoom(f *big.Float, text string) error {
 // isMeantAsText reports whether a binary is printable text, rather than the raw bytes of an ID. A binary with the length and
 // the variant bits of a raw UUID, as returned by Ecto.UUID.dump, never counts as text.
 func isMeantAsText(s string) bool {
-	return (len(s) != 16 || s[8]>>6 != 0b10) && utf8.ValidString(s) &&
-		!strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) && !unicode.IsSpace(r) })
+	isUUID := len(s) == 16 && s[8]>>6 == 0b10
+	if isUUID || !utf8.ValidString(s) {
+		return false
+	}
+	return !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) && !unicode.IsSpace(r) })
 }
 
 // optional describes a struct such as sql.NullString, which is encoded as its value field, or as nil if Valid is false.
@@ -341,7 +403,8 @@ func (o *optional) decoder(t reflect.Type) decodeFunc {
 	var wrapper reflect.Type
 	// In a type such as pgtype.Point, the inner struct is a single value. Setting r.wrapper makes the struct's decoder reject
 	// a map that matches none of its fields.
-	if value.Kind() == reflect.Struct && isPlainStruct(value) && hasJSON(t) && !isGeneric(t) {
+	holdsStruct := value.Kind() == reflect.Struct && isPlainStruct(value)
+	if holdsStruct && hasJSON(t) && !isGeneric(t) {
 		wrapper = t
 	}
 	return func(r *Reader, v reflect.Value) error {

@@ -97,22 +97,39 @@ func (r *Reader) remedy(term any, t reflect.Type) string {
 
 // erlangRemedy is like remedy for the values that are usual in Erlang.
 func erlangRemedy(term any, t reflect.Type) string {
-	tuple, _ := term.(Tuple)
+	tuple, isTuple := term.(Tuple)
 	_, isText := Text(term)
+	isInfinity := term == any(Atom("infinity"))
 	switch {
 	case t == timeType:
 		return "; send {{Y, M, D}, {H, M, S}}, or text as from calendar:system_time_to_rfc3339/2"
-	case t == durationType && (term == any(Atom("infinity")) || tuple != nil):
+	case t == durationType && isInfinity, t == durationType && isTuple:
 		return "; send a number of milliseconds"
-	case isText && t.Kind() == reflect.Slice && isBytes(t) && !planOf(t).uses(asText):
+	case isText && takesOnlyBytes(t):
 		return "; send unicode:characters_to_binary(Text)"
-	case len(tuple) == 0:
+	case len(tuple) > 0:
+		return tupleRemedy(tuple, t)
+	}
+	return ""
+}
+
+// takesOnlyBytes reports whether t is a byte slice without text methods.
+func takesOnlyBytes(t reflect.Type) bool {
+	return t.Kind() == reflect.Slice && isBytes(t) && !planOf(t).uses(asText)
+}
+
+// tupleRemedy is like remedy for a tuple that isn't empty.
+func tupleRemedy(tuple Tuple, t reflect.Type) string {
+	tag, isRecord := tuple[0].(gen.Atom)
+	switch {
 	case t.Kind() == reflect.String && t != atomType, planOf(t).receive == asText:
 		return "; send text"
-	case t.Kind() == reflect.Map, t.Kind() == reflect.Slice:
-		return "; send a " + map[reflect.Kind]string{reflect.Map: "map", reflect.Slice: "list"}[t.Kind()]
-	case t.Kind() == reflect.Struct && isPlainStruct(t) && reflect.TypeOf(tuple[0]) == atomType:
-		return fmt.Sprintf(`; send a map, or tag the struct etf:"tuple=%s" for a record`, displayText(tuple[0]))
+	case t.Kind() == reflect.Map:
+		return "; send a map"
+	case t.Kind() == reflect.Slice:
+		return "; send a list"
+	case isRecord && t.Kind() == reflect.Struct && isPlainStruct(t):
+		return fmt.Sprintf(`; send a map, or tag the struct etf:"tuple=%s" for a record`, displayText(tag))
 	}
 	return ""
 }

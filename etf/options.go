@@ -3,6 +3,7 @@ package etf
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,6 +25,61 @@ func (c conversion) convertsValues() bool {
 	return c.time != nil || c.duration || c.decimal || c.atom || c.postgrex
 }
 
+// timeForm returns c.time for modification, and sets it to the default form first if necessary.
+func (c *conversion) timeForm() *timeForm {
+	if c.time == nil {
+		c.time = new(dateTimeForm)
+	}
+	return c.time
+}
+
+// isCalendar reports whether times become the tuples of Erlang's calendar module.
+func (c conversion) isCalendar() bool { return c.time != nil && c.time.isTuple }
+
+// setOption applies an option that selects a conversion.
+func (c *conversion) setOption(option string) error {
+	switch option {
+	case "date":
+		c.timeForm().module = moduleDate
+	case "time":
+		c.timeForm().module = moduleTime
+	case "naive":
+		c.timeForm().module = moduleNaiveDateTime
+	case "calendar":
+		c.timeForm().isTuple = true
+	case "second":
+		c.timeForm().digits = 0
+	case "millisecond":
+		c.timeForm().digits = 3
+	case "duration":
+		c.duration = true
+	case "atom":
+		c.atom = true
+	case "postgrex":
+		c.postgrex = true
+	case "decimal":
+		c.decimal = true
+	case "mapset":
+		c.set = Map{{structKey, moduleMapSet}}
+	case "mapset=2":
+		c.set = Map{{structKey, moduleMapSet}, {gen.Atom("version"), 2}}
+	default:
+		return fmt.Errorf("unknown option %q", option)
+	}
+	return nil
+}
+
+// check returns an error if the options contradict each other.
+func (c conversion) check() error {
+	if !c.isCalendar() {
+		return nil
+	}
+	if c.time.module == moduleTime || c.time.digits == 3 {
+		return fmt.Errorf("option %q can't be combined with time or millisecond", "calendar")
+	}
+	return nil
+}
+
 // convertFunc returns the value to encode instead of v.
 type convertFunc func(v reflect.Value) (any, error)
 
@@ -40,70 +96,49 @@ func newConverter(spec TypeSpec, convert convertFunc) *converter {
 // setOptions parses the options in the tag of a field.
 func (f *fieldInfo) setOptions(t reflect.Type, tag string) error {
 	var c conversion
-	form := dateTimeForm
 	for option := range strings.SplitSeq(tag, ",") {
 		switch option {
-		case "":
+		case "", "public":
 		case "omitempty":
 			f.omitEmpty = true
 		case "omitzero":
 			f.omitZero = true
-		case "rest":
-			if f.isRest = t == reflect.TypeFor[Map](); !f.isRest {
-				return notFor(option, t)
-			}
-		case "public":
 		case "required":
 			f.required = true
 		case "strict":
 			f.strict = true
+		case "rest":
+			if t != reflect.TypeFor[Map]() {
+				return notFor(option, t)
+			}
+			f.isRest = true
 		case "keyword":
 			if !isKeywords(t) {
 				return notFor(option, t)
 			}
 			f.isKeyword = true
 			f.encode = func() encodeFunc { return encodeKeywords }
-		case "date":
-			form.module, c.time = moduleDate, &form
-		case "time":
-			form.module, c.time = moduleTime, &form
-		case "naive":
-			form.module, c.time = moduleNaiveDateTime, &form
-		case "calendar":
-			form.isTuple, c.time = true, &form
-		case "second":
-			form.digits, c.time = 0, &form
-		case "millisecond":
-			form.digits, c.time = 3, &form
-		case "duration":
-			c.duration = true
-		case "atom":
-			c.atom = true
-		case "postgrex":
-			c.postgrex = true
-		case "decimal":
-			c.decimal = true
-			f.isDecimal = true
-		case "mapset":
-			c.set = Map{{structKey, moduleMapSet}}
-		case "mapset=2":
-			c.set = Map{{structKey, moduleMapSet}, {gen.Atom("version"), 2}}
 		default:
-			return fmt.Errorf("unknown option %q", option)
+			if err := c.setOption(option); err != nil {
+				return err
+			}
 		}
 	}
-	if form.isTuple && (form.module == moduleTime || form.digits == 3) {
-		return fmt.Errorf("option %q can't be combined with time or millisecond", "calendar")
+	if err := c.check(); err != nil {
+		return err
 	}
 	if !c.convertsValues() && c.set == nil {
 		return nil
 	}
-	converter := c.forType(t, 8)
+	const maxLevels = 8
+	converter := c.forType(t, maxLevels)
 	if converter == nil || f.isKeyword {
 		return notFor(tag, t)
 	}
 	encode := converter.convert.encode
-	f.spec, f.encode = converter.spec, func() encodeFunc { return encode }
+	f.encode = func() encodeFunc { return encode }
+	f.spec = converter.spec
+	f.isDecimal = c.decimal
 	return nil
 }
 
@@ -130,18 +165,19 @@ func (c conversion) forType(t reflect.Type, levels int) *converter {
 }
 
 func (c conversion) choose(t reflect.Type, levels int) *converter {
-	isString, isText := t.Kind() == reflect.String, hasText(t, textMarshalerType)
+	isString := t.Kind() == reflect.String
+	isText := hasText(t, textMarshalerType)
 	switch {
 	case levels == 0:
 		return nil
 	case c.time != nil && t == timeType:
 		return newConverter(c.time.spec().orNil(), c.time.convert)
 	case c.duration && t == durationType:
-		return newConverter(typeOf("Duration.t"), func(v reflect.Value) (any, error) { return durationOf(time.Duration(v.Int())), nil })
+		return newConverter(typeOf("Duration.t"), convertDuration)
 	case c.decimal && isString:
 		return newConverter(typeOf("Decimal.t"), stringDecimal)
 	case c.atom && isString && !isText:
-		return newConverter(typeOf("atom"), func(v reflect.Value) (any, error) { return atomOrNil(v.String()), nil })
+		return newConverter(typeOf("atom"), stringAtom)
 	case c.set != nil && t.Kind() == reflect.Slice:
 		return c.forSet(t.Elem(), levels)
 	case c.set != nil && isSetType(t):
@@ -156,18 +192,9 @@ func (c conversion) choose(t reflect.Type, levels int) *converter {
 	case p.optional != nil:
 		return c.forWrapper(t, p.optional.get, levels)
 	case c.decimal && isText:
-		return newConverter(typeOf("Decimal.t"), func(v reflect.Value) (any, error) {
-			text, err := exactText(v)
-			if err != nil {
-				return nil, err
-			}
-			return decimalOf(text)
-		})
+		return newConverter(typeOf("Decimal.t"), textDecimal)
 	case c.atom && isText:
-		return newConverter(typeOf("atom"), func(v reflect.Value) (any, error) {
-			text, err := marshalText(v)
-			return atomOrNil(string(text)), err
-		})
+		return newConverter(typeOf("atom"), textAtom)
 	}
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
@@ -176,13 +203,30 @@ func (c conversion) choose(t reflect.Type, levels int) *converter {
 	return nil
 }
 
+func convertDuration(v reflect.Value) (any, error) { return durationOf(time.Duration(v.Int())), nil }
+
+func stringAtom(v reflect.Value) (any, error) { return atomOrNil(v.String()), nil }
+
+func textAtom(v reflect.Value) (any, error) {
+	text, err := marshalText(v)
+	return atomOrNil(string(text)), err
+}
+
+func textDecimal(v reflect.Value) (any, error) {
+	text, err := exactText(v)
+	if err != nil {
+		return nil, err
+	}
+	return decimalOf(text)
+}
+
 // forContainer converts the elements of a pointer, slice, array or map.
 func (c conversion) forContainer(t reflect.Type, levels int) *converter {
 	elem := c.forType(t.Elem(), levels-1)
 	if elem == nil {
 		return nil
 	}
-	hasNull := t.Kind() == reflect.Pointer || t.Kind() != reflect.Array && isContainerColumn(t)
+	hasNull := sendsNil(t)
 	convert := func(v reflect.Value) (any, error) {
 		switch {
 		case hasNull && v.IsNil():
@@ -197,6 +241,17 @@ func (c conversion) forContainer(t reflect.Type, levels int) *converter {
 	return &converter{convert, func(s *Specs) TypeSpec {
 		return s.ofContainer(t, func(reflect.Type) TypeSpec { return elem.spec(s) })
 	}}
+}
+
+// sendsNil reports whether a nil value of the container type t is sent as nil, rather than as an empty list or map.
+func sendsNil(t reflect.Type) bool {
+	switch t.Kind() {
+	case reflect.Pointer:
+		return true
+	case reflect.Slice, reflect.Map:
+		return isContainerColumn(t)
+	}
+	return false
 }
 
 // atomOrNil returns name as an atom. An empty name becomes the atom nil, which decodes back to an empty string.
@@ -216,7 +271,7 @@ func (c conversion) forWrapper(t reflect.Type, get convertFunc, levels int) *con
 	}
 	convert := func(v reflect.Value) (any, error) {
 		value, err := get(v)
-		if date, ok := value.(elixirDate); ok && c.time != nil && c.time.isTuple { // a pgtype.Date
+		if date, ok := value.(elixirDate); ok && c.isCalendar() { // a pgtype.Date
 			return Tuple{date.Year, date.Month, date.Day}, err
 		}
 		if err != nil || reflect.TypeOf(value) != innerType { // nothing to convert, as for a NULL value
@@ -262,7 +317,8 @@ func (c conversion) forSet(elemType reflect.Type, levels int) *converter {
 		spec:    func(s *Specs) TypeSpec { return s.Of(elemType) },
 	}
 	if c.convertsValues() {
-		if elem = c.forType(elemType, levels-1); elem == nil {
+		elem = c.forType(elemType, levels-1)
+		if elem == nil {
 			return nil
 		}
 	}
@@ -278,7 +334,7 @@ func (c conversion) forSet(elemType reflect.Type, levels int) *converter {
 		for i := range l {
 			elems[i] = Pair{l[i], List{}}
 		}
-		return append(set[:len(set):len(set)], Pair{gen.Atom("map"), withoutDuplicates(elems)}), nil
+		return append(slices.Clip(set), Pair{gen.Atom("map"), withoutDuplicates(elems)}), nil
 	}
 	return &converter{convert, func(s *Specs) TypeSpec { return typeOf("MapSet.t", elem.spec(s)) }}
 }
@@ -288,38 +344,23 @@ func isKeywords(t reflect.Type) bool {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	return t.Kind() == reflect.Struct || t.Kind() == reflect.Map && t.Key().Kind() == reflect.String
+	if t.Kind() == reflect.Map {
+		return t.Key().Kind() == reflect.String
+	}
+	return t.Kind() == reflect.Struct
 }
 
 // encodeKeywords appends a map or a struct as a keyword list.
 func encodeKeywords(e *Encoder, dst []byte, v reflect.Value, depth int) ([]byte, error) {
-	if v = reflect.Indirect(v); !v.IsValid() {
+	v = reflect.Indirect(v)
+	if !v.IsValid() {
 		return e.append(dst, nil, depth)
 	}
-	if p := planOf(v.Type()); p.send == byMethod || p.send == byAdapter && isOpaqueMessage(v.Type()) {
-		term, err := e.termOf(p.encoder(), v, depth) // use the type's own encoding rather than its fields
-		if err != nil {
-			return dst, err
-		}
-		if m, ok := term.(Map); ok {
-			list := make(List, len(m))
-			for i, pair := range m {
-				list[i] = Tuple{gen.Atom(displayText(pair.Key)), pair.Value}
-			}
-			term = list
-		}
-		return e.append(dst, term, depth)
-	}
-	if v.Kind() == reflect.Struct {
-		info, err := structInfoOf(v.Type())
-		if err != nil {
-			return dst, err
-		}
-		if err := info.checkSent(v); err != nil {
-			return dst, err
-		}
-		keywords := structInfo{fields: info.fields, rest: info.rest, isKeywords: true}
-		return keywords.appendMap(e, dst, v, depth)
+	switch p := planOf(v.Type()); {
+	case p.send == byMethod, p.send == byAdapter && isOpaqueMessage(v.Type()):
+		return encodeOwnKeywords(e, dst, v, depth)
+	case v.Kind() == reflect.Struct:
+		return encodeStructKeywords(e, dst, v, depth)
 	}
 	keys := sortedKeys(v)
 	list := make(List, len(keys))
@@ -327,4 +368,33 @@ func encodeKeywords(e *Encoder, dst []byte, v reflect.Value, depth int) ([]byte,
 		list[i] = Tuple{gen.Atom(k.String()), v.MapIndex(k).Interface()}
 	}
 	return e.list(dst, list, depth)
+}
+
+// encodeOwnKeywords uses the type's own encoding rather than its fields. If that is a map, it becomes a keyword list.
+func encodeOwnKeywords(e *Encoder, dst []byte, v reflect.Value, depth int) ([]byte, error) {
+	term, err := e.termOf(encoderOf(v.Type()), v, depth)
+	if err != nil {
+		return dst, err
+	}
+	m, isMap := term.(Map)
+	if !isMap {
+		return e.append(dst, term, depth)
+	}
+	list := make(List, len(m))
+	for i, pair := range m {
+		list[i] = Tuple{gen.Atom(displayText(pair.Key)), pair.Value}
+	}
+	return e.append(dst, list, depth)
+}
+
+func encodeStructKeywords(e *Encoder, dst []byte, v reflect.Value, depth int) ([]byte, error) {
+	info, err := structInfoOf(v.Type())
+	if err != nil {
+		return dst, err
+	}
+	if err := info.checkSent(v); err != nil {
+		return dst, err
+	}
+	keywords := structInfo{fields: info.fields, rest: info.rest, isKeywords: true}
+	return keywords.appendMap(e, dst, v, depth)
 }

@@ -5,9 +5,9 @@ import (
 	"math"
 	"math/big"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"ergo.services/ergo/gen"
@@ -48,7 +48,8 @@ func ParseText(s string) (term any, err error) {
 	}
 	p.next()
 	term = p.term()
-	if p.skip("."); p.token != "" {
+	p.skip(".")
+	if p.token != "" {
 		p.fail("unexpected %q after the term", p.token)
 	}
 	return term, nil
@@ -84,7 +85,8 @@ func (p *parser) next() {
 		p.fail("%%{ begins a comment in Erlang; write a map as #{key => value}")
 	}
 	p.at += len(space)
-	if p.token = quotedToken(p.text[p.at:]); p.token == "" {
+	p.token = quotedToken(p.text[p.at:])
+	if p.token == "" {
 		p.token = token.FindString(p.text[p.at:])
 	}
 }
@@ -92,7 +94,7 @@ func (p *parser) next() {
 // quotedToken returns the string or quoted atom at the beginning of s, or "". The token regexp would also find it, but
 // is slow for long strings.
 func quotedToken(s string) string {
-	if s == "" || s[0] != '"' && s[0] != '\'' {
+	if !strings.HasPrefix(s, `"`) && !strings.HasPrefix(s, "'") {
 		return ""
 	}
 	for i := 1; i < len(s); i++ {
@@ -143,7 +145,8 @@ func (p *parser) first() byte {
 }
 
 func (p *parser) term() any {
-	if p.depth++; p.depth > maxDepth {
+	p.depth++
+	if p.depth > maxDepth {
 		p.fail("more than %d levels of nesting", maxDepth)
 	}
 	defer func() { p.depth-- }()
@@ -162,7 +165,7 @@ func (p *parser) term() any {
 		return characters(p.quoted())
 	case c == '~' && len(p.token) > 1:
 		return p.sigil()
-	case c == '-' || c == '+' || c == '$' || c >= '0' && c <= '9':
+	case c == '-', c == '+', c == '$', c >= '0' && c <= '9':
 		return p.number()
 	}
 	name := p.atom()
@@ -238,7 +241,8 @@ func (p *parser) list() any {
 
 func (p *parser) mapTerm() any {
 	start := p.at
-	if p.next(); !p.skip("{") {
+	p.next()
+	if !p.skip("{") {
 		p.at = start
 		p.fail("ports, references, funs and records have no literal syntax")
 	}
@@ -263,7 +267,7 @@ func (p *parser) atom() gen.Atom {
 		word = string(p.quoted())
 	case word == "<":
 		p.fail("pids have no literal syntax")
-	case c == '_' || c >= 'A' && c <= 'Z' || c >= 'À' && c <= 'Þ' && c != '×':
+	case startsVariable(c):
 		p.fail("%s is a variable; write '%s' for an atom, 'Elixir.%s' for an Elixir module", word, word, word)
 	case !bareAtom.MatchString(word):
 		p.unexpected("a term")
@@ -276,6 +280,14 @@ func (p *parser) atom() gen.Atom {
 		p.fail("an atom has at most %d characters", maxAtomChars)
 	}
 	return gen.Atom(strings.Clone(word)) // clone, so that the atom doesn't keep the whole input alive
+}
+
+// startsVariable reports whether c is an underscore or an uppercase letter of Latin-1.
+func startsVariable(c rune) bool {
+	if c == '_' {
+		return true
+	}
+	return c <= unicode.MaxLatin1 && unicode.IsUpper(c)
 }
 
 // export reads Module:Function/Arity.
@@ -315,13 +327,7 @@ func (p *parser) number() any {
 	if len(text) > maxNumber {
 		p.fail("the number has more than %d digits", maxNumber)
 	}
-	text, base := strings.ReplaceAll(text, "_", ""), 10
-	if number, digits, ok := strings.Cut(text, "#"); ok {
-		if base, _ = strconv.Atoi(number); base < 2 || base > 36 {
-			p.fail("the base of a number must be 2 to 36")
-		}
-		text = digits
-	}
+	base, text := p.cutBase(strings.ReplaceAll(text, "_", ""))
 	if n, ok := new(big.Int).SetString(sign+text, base); ok {
 		p.next()
 		if n.IsInt64() {
@@ -340,10 +346,23 @@ func (p *parser) number() any {
 	return f
 }
 
+// cutBase splits a number such as 16#ff. The default base is 10.
+func (p *parser) cutBase(number string) (base int, digits string) {
+	prefix, digits, ok := strings.Cut(number, "#")
+	if !ok {
+		return 10, number
+	}
+	base, _ = strconv.Atoi(prefix)
+	if base < 2 || base > 36 {
+		p.fail("the base of a number must be 2 to 36")
+	}
+	return base, digits
+}
+
 // quoted reads a quoted atom or a string. Adjacent string literals are concatenated.
 func (p *parser) quoted() []rune {
 	var chars []rune
-	for more := true; more; {
+	for {
 		if len(p.token) < 2 {
 			p.fail("no closing %s", p.token)
 		}
@@ -355,13 +374,16 @@ func (p *parser) quoted() []rune {
 			chars = append(chars, part...)
 		}
 		p.next()
-		more = isString && p.first() == '"'
+		if !isString || p.first() != '"' {
+			return chars
+		}
 	}
-	return chars
 }
 
-// escapes consists of pairs: the letter after a backslash, and the character that it stands for.
-var escapes = []rune("n\nt\tv\vb\br\rf\fe\x1bs d\x7f")
+// escapes maps the letter after a backslash to the character that it stands for.
+var escapes = map[rune]rune{
+	'b': '\b', 'd': 0x7f, 'e': escapeChar, 'f': '\f', 'n': '\n', 'r': '\r', 's': ' ', 't': '\t', 'v': '\v',
+}
 
 var escape = regexp.MustCompile(`(?s)^\\(?:x\{([^}]*)\}|x(..)|([0-7]{1,3})|(.))`)
 
@@ -385,8 +407,8 @@ func (p *parser) chars(s string) []rune {
 func (p *parser) escaped(hex, octal, char string) rune {
 	if char != "" && char != "x" {
 		r, _ := utf8.DecodeRuneInString(char)
-		if i := slices.Index(escapes, r); i >= 0 && i%2 == 0 {
-			return escapes[i+1]
+		if special, ok := escapes[r]; ok {
+			return special
 		}
 		return r
 	}

@@ -56,12 +56,12 @@ func (p *parser) numberSegment(b *bitWriter) {
 		p.at = sizeAt
 		p.fail("the size must be 0 to %d bits", maxSize)
 	}
-	if value := big.NewInt(n); ok && value.BitLen() <= int(size) {
-		b.add(value, int(size))
-		return
+	value := big.NewInt(n)
+	if !ok || value.BitLen() > int(size) {
+		p.at = start
+		p.fail("the number needs more than %d bits", size)
 	}
-	p.at = start
-	p.fail("the number needs more than %d bits", size)
+	b.add(value, int(size))
 }
 
 // bitWriter builds a binary.

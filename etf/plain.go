@@ -75,12 +75,7 @@ func plainMap(m Map) (any, error) {
 	}
 	plain := make(map[string]any, len(m))
 	for _, p := range m {
-		key, ok := Text(p.Key)
-		if a, isAtom := p.Key.(gen.Atom); isAtom {
-			key = string(a)
-		} else if !ok {
-			key = Format(p.Key)
-		}
+		key := plainKey(p.Key)
 		if _, ok := plain[key]; ok {
 			return nil, valueErrorf("two keys are the string %q", key)
 		}
@@ -91,6 +86,16 @@ func plainMap(m Map) (any, error) {
 		plain[key] = value
 	}
 	return plain, nil
+}
+
+func plainKey(key any) string {
+	if a, ok := key.(gen.Atom); ok {
+		return string(a)
+	}
+	if text, ok := Text(key); ok {
+		return text
+	}
+	return Format(key)
 }
 
 // decodePlain decodes into the interface v.
@@ -124,15 +129,24 @@ func (r *Reader) structText() (string, bool) {
 	if decodeTime(r, reflect.ValueOf(&t).Elem()) != nil {
 		return "", false
 	}
-	layout := map[gen.Atom]string{
-		moduleDate: "2006-01-02", moduleTime: "15:04:05", moduleNaiveDateTime: "2006-01-02T15:04:05",
-		moduleDateTime: "2006-01-02T15:04:05",
-	}[parts.Struct]
-	if digits := parts.Microsecond.Digits; digits > 0 {
+	zone := time.FixedZone("", parts.UTCOffset+parts.StdOffset)
+	return t.In(zone).Format(parts.isoLayout()), true
+}
+
+// isoLayout returns the layout in which Elixir writes d as ISO 8601.
+func (d *elixirDateTime) isoLayout() string {
+	layout := "2006-01-02T15:04:05"
+	switch d.Struct {
+	case moduleDate:
+		layout = time.DateOnly
+	case moduleTime:
+		layout = time.TimeOnly
+	}
+	if digits := d.Microsecond.Digits; digits > 0 {
 		layout += "." + strings.Repeat("0", digits)
 	}
-	if parts.Struct == moduleDateTime {
+	if d.Struct == moduleDateTime {
 		layout += "Z07:00"
 	}
-	return t.In(time.FixedZone("", parts.UTCOffset+parts.StdOffset)).Format(layout), true
+	return layout
 }

@@ -52,11 +52,7 @@ func newPlan(t reflect.Type) *plan {
 	p := &plan{builtin: builtinOf(t)}
 	isTerm := isTermType(t) || t.Kind() == reflect.Interface
 	if p.builtin == nil && !isTerm && t.Kind() == reflect.Struct {
-		if p.adapter = adapterOf(t); p.adapter != nil {
-			p.inner = p.adapter.as
-		} else if p.optional = optionalOf(t); p.optional != nil {
-			p.inner = t.FieldByIndex(p.optional.value).Type
-		}
+		p.findInner(t)
 	}
 	choose := func(hasMethod, isError bool, textMethod reflect.Type) rule {
 		switch {
@@ -77,13 +73,32 @@ func newPlan(t reflect.Type) *plan {
 		}
 		return byKind
 	}
-	pointer := reflect.PointerTo(t)
-	isMarshaler := encodesItself(pointer, marshalerType) || t.Kind() == reflect.Pointer && encodesItself(t, marshalerType)
-	p.send = choose(isMarshaler, t.Implements(errorType), textMarshalerType)
-	p.receive = choose(encodesItself(pointer, unmarshalerType), false, textUnmarshalerType)
+	p.send = choose(isMarshaler(t), t.Implements(errorType), textMarshalerType)
+	p.receive = choose(encodesItself(reflect.PointerTo(t), unmarshalerType), false, textUnmarshalerType)
 	p.encoder = sync.OnceValue(func() encodeFunc { return withJSONFilter(t, p.newEncoder(t)) })
 	p.decoder = sync.OnceValue(func() decodeFunc { return p.newDecoder(t) })
 	return p
+}
+
+// findInner finds the adapter of the struct t, or else its optional value.
+func (p *plan) findInner(t reflect.Type) {
+	p.adapter = adapterOf(t)
+	if p.adapter != nil {
+		p.inner = p.adapter.as
+		return
+	}
+	p.optional = optionalOf(t)
+	if p.optional != nil {
+		p.inner = t.FieldByIndex(p.optional.value).Type
+	}
+}
+
+// isMarshaler reports whether the values of t are sent by MarshalETF, whose receiver may be a pointer to them.
+func isMarshaler(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		return encodesItself(t, marshalerType)
+	}
+	return encodesItself(reflect.PointerTo(t), marshalerType)
 }
 
 // uses reports whether the type is sent or received by rule r.
@@ -128,18 +143,48 @@ func builtinOf(t reflect.Type) *builtin {
 	integer := typeOf("integer")
 	switch t {
 	case bigIntType:
-		return &builtin{encodeBigInt, decodeBigInt, integer, func(*Specs) TypeSpec { return integer }}
+		return &builtin{
+			encode:   encodeBigInt,
+			decode:   decodeBigInt,
+			sent:     integer,
+			accepted: func(*Specs) TypeSpec { return integer },
+		}
 	case durationType:
-		accepted := typeOf("|", integer, typeOf("struct")) // accept any struct, because Duration.t doesn't exist before Elixir 1.17
-		return &builtin{encodeDuration, decodeDuration, integer, func(*Specs) TypeSpec { return accepted }}
+		return &builtin{
+			encode: encodeDuration,
+			decode: decodeDuration,
+			sent:   integer,
+			// Accept any struct, because Duration.t doesn't exist before Elixir 1.17.
+			accepted: func(*Specs) TypeSpec { return typeOf("|", integer, typeOf("struct")) },
+		}
 	case timeType:
-		return &builtin{convertFunc(dateTimeForm.convert).encode, nullable(decodeTime), typeOf("DateTime.t").orNil(), (*Specs).time}
+		return &builtin{
+			encode:   convertFunc(dateTimeForm.convert).encode,
+			decode:   nullable(decodeTime),
+			sent:     typeOf("DateTime.t").orNil(),
+			accepted: (*Specs).time,
+		}
 	case decimalType:
-		return &builtin{convertFunc(stringDecimal).encode, decodeDecimal, typeOf("Decimal.t"), (*Specs).number}
-	case jsonNumberType: // the spec avoids Decimal.t, since Decimal may not be installed
-		return &builtin{encodeJSONNumber, decodeJSONNumber, typeOf("|", typeOf("number"), typeOf("struct")), (*Specs).number}
+		return &builtin{
+			encode:   convertFunc(stringDecimal).encode,
+			decode:   decodeDecimal,
+			sent:     typeOf("Decimal.t"),
+			accepted: (*Specs).number,
+		}
+	case jsonNumberType:
+		return &builtin{
+			encode:   encodeJSONNumber,
+			decode:   decodeJSONNumber,
+			sent:     typeOf("|", typeOf("number"), typeOf("struct")), // not Decimal.t, which may not be installed
+			accepted: (*Specs).number,
+		}
 	case rawJSONType:
-		return &builtin{encodeRawJSON, nullable(decodeBytes), typeOf("binary"), (*Specs).bytes}
+		return &builtin{
+			encode:   encodeRawJSON,
+			decode:   nullable(decodeBytes),
+			sent:     typeOf("binary"),
+			accepted: (*Specs).bytes,
+		}
 	}
 	return nil
 }

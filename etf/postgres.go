@@ -1,6 +1,7 @@
 package etf
 
 import (
+	"math"
 	"math/big"
 	"reflect"
 	"time"
@@ -59,12 +60,33 @@ func isColumnLike[T any](t reflect.Type) bool {
 	return t.Kind() == reflect.Struct && t.ConvertibleTo(reflect.TypeFor[T]()) && hasScanMethod(t)
 }
 
-// isRange reports whether t is a pgtype.Range, whose fields are Lower, Upper, LowerType, UpperType and Valid.
+// rangeFields are the fields of a pgtype.Range.
+var rangeFields = []string{"Lower", "Upper", "LowerType", "UpperType", "Valid"}
+
+// The indexes of rangeFields.
+const (
+	rangeLower = iota
+	rangeUpper
+	rangeLowerType
+	rangeUpperType
+	rangeValid
+)
+
+// isRange reports whether t is a pgtype.Range.
 func isRange(t reflect.Type) bool {
-	return t.Kind() == reflect.Struct && t.NumField() == 5 && t.Field(0).Name == "Lower" && t.Field(1).Name == "Upper" &&
-		t.Field(2).Name == "LowerType" && t.Field(3).Name == "UpperType" && t.Field(4).Name == "Valid" &&
-		t.Field(2).Type.Kind() == reflect.Uint8 && t.Field(3).Type == t.Field(2).Type &&
-		t.Field(4).Type.Kind() == reflect.Bool && hasScanMethod(t)
+	if t.Kind() != reflect.Struct || t.NumField() != len(rangeFields) {
+		return false
+	}
+	for i, name := range rangeFields {
+		if t.Field(i).Name != name {
+			return false
+		}
+	}
+	boundType := t.Field(rangeLowerType).Type
+	if boundType.Kind() != reflect.Uint8 || t.Field(rangeUpperType).Type != boundType {
+		return false
+	}
+	return t.Field(rangeValid).Type.Kind() == reflect.Bool && hasScanMethod(t)
 }
 
 // acceptEcto extends decode to also accept the structs that Ecto uses for t's PostgreSQL type, if there are any.
@@ -96,17 +118,19 @@ func (c conversion) forEcto(t reflect.Type, levels int) *converter {
 	case c.postgrex && isInterval(t):
 		convert = c.interval
 	case c.duration && isInterval(t):
-		convert, spec = c.interval, typeOf("Duration.t")
+		convert = c.interval
+		spec = typeOf("Duration.t")
 	case c.time != nil && c.time.module == moduleTime && isTimeOfDay(t):
-		convert, spec = c.timeOfDay, typeOf("Time.t")
+		convert = c.timeOfDay
+		spec = typeOf("Time.t")
 	case c.postgrex && isRange(t):
-		bound := c.forType(t.Field(0).Type, levels-1)
+		bound := c.forType(t.Field(rangeLower).Type, levels-1)
 		convert = func(v reflect.Value) (any, error) { return rangeOf(v, bound) }
 	default:
 		return nil
 	}
 	return newConverter(spec.orNil(), func(v reflect.Value) (any, error) {
-		if !v.Field(t.NumField() - 1).Bool() {
+		if valid := v.Field(t.NumField() - 1); !valid.Bool() {
 			return nil, nil
 		}
 		return convert(v)
@@ -115,52 +139,66 @@ func (c conversion) forEcto(t reflect.Type, levels int) *converter {
 
 func (c conversion) interval(v reflect.Value) (any, error) {
 	i := v.Convert(reflect.TypeFor[pgInterval]()).Interface().(pgInterval)
-	seconds, fraction := i.Microseconds/1e6, i.Microseconds%1e6
+	seconds := i.Microseconds / 1e6
+	fraction := i.Microseconds % 1e6
 	if c.postgrex {
 		return postgrexInterval{Months: int64(i.Months), Days: int64(i.Days), Secs: seconds, Microsecs: fraction}, nil
 	}
 	d := durationOf(time.Duration(fraction) * time.Microsecond)
-	d.Month, d.Day, d.Second = int64(i.Months), int64(i.Days), seconds
+	d.Month = int64(i.Months)
+	d.Day = int64(i.Days)
+	d.Second = seconds
 	return d, nil
 }
 
 // decodeInterval decodes a Postgrex.Interval or a Duration.
 func decodeInterval(r *Reader, v reflect.Value) error {
 	at := r.in.Offset()
-	var d elixirDuration
-	var err error
-	if module, _ := r.module(); module == moduleDuration {
-		err = r.into(&d)
-	} else {
-		var i postgrexInterval
-		err = r.into(&i)
-		d.Month, d.Day, d.Second, d.Microsecond.Value = i.Months, i.Days, i.Secs, int(i.Microsecs)
-	}
+	d, err := r.interval()
 	if err != nil {
 		return err
 	}
-	times := func(n, unit int64) *big.Int { return new(big.Int).Mul(big.NewInt(n), big.NewInt(unit)) }
-	fits := true
-	sum := func(bits uint, first int64, others ...*big.Int) int64 {
-		total := big.NewInt(first)
-		for _, n := range others {
-			total.Add(total, n)
-		}
-		n := total.Int64()
-		fits = fits && total.IsInt64() && n<<(64-bits)>>(64-bits) == n
-		return n
+	months := big.NewInt(d.Month)
+	addUnits(months, d.Year, 12)
+	days := big.NewInt(d.Day)
+	addUnits(days, d.Week, 7)
+	microseconds := big.NewInt(int64(d.Microsecond.Value))
+	addUnits(microseconds, d.Second, 1e6)
+	addUnits(microseconds, d.Minute, 60e6)
+	addUnits(microseconds, d.Hour, 3600e6)
+	if !isInt32(months) || !isInt32(days) || !microseconds.IsInt64() {
+		return valueErrorf("%s is too long for %v", r.describe(r.reread(at)), v.Type())
 	}
 	i := pgInterval{
-		Months:       int32(sum(32, d.Month, times(d.Year, 12))),
-		Days:         int32(sum(32, d.Day, times(d.Week, 7))),
-		Microseconds: sum(64, int64(d.Microsecond.Value), times(d.Hour, 3600e6), times(d.Minute, 60e6), times(d.Second, 1e6)),
+		Months:       int32(months.Int64()),
+		Days:         int32(days.Int64()),
+		Microseconds: microseconds.Int64(),
 		Valid:        true,
-	}
-	if !fits {
-		return valueErrorf("%s is too long for %v", r.describe(r.reread(at)), v.Type())
 	}
 	v.Set(reflect.ValueOf(i).Convert(v.Type()))
 	return nil
+}
+
+// interval reads a Postgrex.Interval or a Duration.
+func (r *Reader) interval() (elixirDuration, error) {
+	if module, _ := r.module(); module == moduleDuration {
+		var d elixirDuration
+		err := r.into(&d)
+		return d, err
+	}
+	var i postgrexInterval
+	err := r.into(&i)
+	microsecond := elixirMicrosecond{Value: int(i.Microsecs)}
+	return elixirDuration{Month: i.Months, Day: i.Days, Second: i.Secs, Microsecond: microsecond}, err
+}
+
+// addUnits adds n times unit to total.
+func addUnits(total *big.Int, n, unit int64) {
+	total.Add(total, new(big.Int).Mul(big.NewInt(n), big.NewInt(unit)))
+}
+
+func isInt32(n *big.Int) bool {
+	return n.IsInt64() && n.Int64() >= math.MinInt32 && n.Int64() <= math.MaxInt32
 }
 
 // midnight returns the time that ~T[00:00:00] is decoded to.
@@ -169,7 +207,8 @@ func midnight() time.Time { return time.Date(0, 1, 1, 0, 0, 0, 0, time.UTC) }
 func (c conversion) timeOfDay(v reflect.Value) (any, error) {
 	microseconds := v.Field(0).Int()
 	if microseconds < 0 || microseconds >= (24*time.Hour).Microseconds() { // PostgreSQL allows 24:00:00, but Elixir doesn't
-		return nil, valueErrorf("%d microseconds after midnight is out of range for a Time, which ends at 23:59:59.999999", microseconds)
+		return nil, valueErrorf("%d microseconds after midnight is out of range for a Time, which ends at 23:59:59.999999",
+			microseconds)
 	}
 	return c.time.encode(midnight().Add(time.Duration(microseconds) * time.Microsecond))
 }
@@ -185,33 +224,44 @@ func decodeTimeOfDay(r *Reader, v reflect.Value) error {
 
 // rangeOf converts a pgtype.Range. If bound is not nil, it is applied to both bounds.
 func rangeOf(v reflect.Value, bound *converter) (any, error) {
-	var bounds [2]any
-	kinds := [2]uint64{v.Field(2).Uint(), v.Field(3).Uint()}
-	for i, kind := range kinds {
-		var err error
-		switch {
-		case kind == boundUnbounded:
-			bounds[i] = atomUnbound
-		case kind == boundEmpty && kinds[0] == kinds[1]:
-			bounds[i] = atomEmptyRange
-		case kind != boundInclusive && kind != boundExclusive:
-			return nil, valueErrorf("%v has invalid bound types", v.Type())
-		case bound != nil:
-			bounds[i], err = bound.convert(reflect.ValueOf(present(v.Field(i).Interface())))
-		default:
-			bounds[i] = present(v.Field(i).Interface())
-		}
-		if err != nil {
-			return nil, err
-		}
-		if Equal(bounds[i], nil) { // Postgrex would treat nil as :unbound
-			return nil, valueErrorf("%v has a bound that is NULL", v.Type())
-		}
+	lowerType := v.Field(rangeLowerType).Uint()
+	upperType := v.Field(rangeUpperType).Uint()
+	if lowerType == boundEmpty && upperType == boundEmpty {
+		return postgrexRange{Lower: atomEmptyRange, Upper: atomEmptyRange}, nil
+	}
+	lower, err := boundOf(v, rangeLower, lowerType, bound)
+	if err != nil {
+		return nil, err
+	}
+	upper, err := boundOf(v, rangeUpper, upperType, bound)
+	if err != nil {
+		return nil, err
 	}
 	return postgrexRange{
-		Lower: bounds[0], LowerInclusive: kinds[0] == boundInclusive,
-		Upper: bounds[1], UpperInclusive: kinds[1] == boundInclusive,
+		Lower: lower, LowerInclusive: lowerType == boundInclusive,
+		Upper: upper, UpperInclusive: upperType == boundInclusive,
 	}, nil
+}
+
+// boundOf converts the bound in the given field of the range v, which is not empty. c may be nil.
+func boundOf(v reflect.Value, field int, boundType uint64, c *converter) (any, error) {
+	if boundType == boundUnbounded {
+		return atomUnbound, nil
+	}
+	if boundType != boundInclusive && boundType != boundExclusive {
+		return nil, valueErrorf("%v has invalid bound types", v.Type())
+	}
+	bound := present(v.Field(field).Interface())
+	if c != nil {
+		var err error
+		if bound, err = c.convert(reflect.ValueOf(bound)); err != nil {
+			return nil, err
+		}
+	}
+	if Equal(bound, nil) { // Postgrex would treat nil as :unbound
+		return nil, valueErrorf("%v has a bound that is NULL", v.Type())
+	}
+	return bound, nil
 }
 
 // decodeRange decodes a Postgrex.Range.
@@ -224,23 +274,33 @@ func decodeRange(r *Reader, v reflect.Value) error {
 		return valueErrorf("only one bound of the range is :empty")
 	}
 	v.SetZero()
-	for i, bound := range []any{in.Lower, in.Upper} {
-		kind := boundExclusive
-		switch {
-		case bound == any(atomEmptyRange):
-			kind = boundEmpty
-		case bound == any(atomUnbound) || isNull(bound):
-			kind = boundUnbounded
-		default:
-			if []bool{in.LowerInclusive, in.UpperInclusive}[i] {
-				kind = boundInclusive
-			}
-			if err := Convert(bound, v.Field(i).Addr().Interface()); err != nil {
-				return withPath(err, []string{"lower", "upper"}[i])
-			}
-		}
-		v.Field(2 + i).SetUint(uint64(kind))
+	if err := storeBound(v.Field(rangeLower), v.Field(rangeLowerType), in.Lower, in.LowerInclusive); err != nil {
+		return withPath(err, "lower")
 	}
-	v.Field(4).SetBool(true)
+	if err := storeBound(v.Field(rangeUpper), v.Field(rangeUpperType), in.Upper, in.UpperInclusive); err != nil {
+		return withPath(err, "upper")
+	}
+	v.Field(rangeValid).SetBool(true)
+	return nil
+}
+
+// storeBound stores a bound of a Postgrex.Range in the two fields that a pgtype.Range has for it.
+func storeBound(value, boundType reflect.Value, bound any, isInclusive bool) error {
+	if bound == any(atomEmptyRange) {
+		boundType.SetUint(boundEmpty)
+		return nil
+	}
+	if bound == any(atomUnbound) || isNull(bound) {
+		boundType.SetUint(boundUnbounded)
+		return nil
+	}
+	if err := Convert(bound, value.Addr().Interface()); err != nil {
+		return err
+	}
+	if isInclusive {
+		boundType.SetUint(boundInclusive)
+	} else {
+		boundType.SetUint(boundExclusive)
+	}
 	return nil
 }

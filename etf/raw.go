@@ -33,7 +33,8 @@ func (raw Raw) Head() (first gen.Atom, n int) {
 	}
 	var r Reader
 	r.Begin(raw.decoder, raw.data)
-	if n, _ = r.tupleSize(); n > 0 && r.IsAtom() {
+	n, _ = r.tupleSize()
+	if n > 0 && r.IsAtom() {
 		first = r.Atom()
 	}
 	return first, n

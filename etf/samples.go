@@ -8,7 +8,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"gonode/internal/util/safe"
@@ -82,7 +81,9 @@ type writer struct {
 }
 
 func (tr *traits) addWriter(w writer) {
-	i := slices.IndexFunc(tr.writers, func(known writer) bool { return known.format == w.format && slices.Equal(known.owner, w.owner) })
+	i := slices.IndexFunc(tr.writers, func(known writer) bool {
+		return known.format == w.format && slices.Equal(known.owner, w.owner)
+	})
 	if i >= 0 {
 		tr.writers[i].use = max(tr.writers[i].use, w.use)
 	} else if w.use != unused {
@@ -100,8 +101,11 @@ func (info *structInfo) traits() *traits {
 		return known
 	}
 	tr := new(traits)
+	inProgress := info.examinations.Add(1)
 	defer info.examinations.Add(-1)
-	if info.examinations.Add(1) > maxExaminations && safe.Inside(call) {
+	// Only the stack can tell recursion from many goroutines, which must all get the real result. The recursion passes
+	// through user code, such as a Value method that calls Marshal, so no argument can carry that state.
+	if inProgress > maxExaminations && safe.Inside(call) {
 		return tr
 	}
 	info.findData(tr)
@@ -116,62 +120,116 @@ func (info *structInfo) traits() *traits {
 // every field that affects the output counts as data, because the samples may not exercise all fields. For example,
 // resource.Quantity stores small numbers, such as our samples, in one field and large numbers in another.
 func (info *structInfo) findData(tr *traits) {
-	uses, most := make([]fieldUse, len(info.unexported)), unused
+	uses := make([]fieldUse, len(info.unexported))
+	most := unused
 	for i, f := range info.unexported {
-		for n := 0; n < len(f.index) && !f.isValue; n++ { // try each embedded struct too, since its methods may not be promoted
-			t := structOf(typeAt(info.typ, f.index[:n]))
-			for _, format := range formatsOf(t) {
-				use := format.useOf(t, f.index[n:])
-				uses[i] = max(uses[i], use)
-				tr.addWriter(writer{f.index[:n], format, use})
-			}
+		if !f.isValue {
+			uses[i] = info.findWriters(tr, f.index)
 		}
 		most = max(most, uses[i])
 	}
+	isWriteOnly := most == written
+
 	tr.dataKeys = make(map[string]bool)
-	for i, u := range info.unexported {
-		if !u.isValue && (uses[i] == unused || most == written) {
-			continue
-		}
-		tr.suspects = append(tr.suspects, u)
-		f := info.typ.FieldByIndex(u.index)
-		tr.dataKeys[snakeCase(f.Name)] = true
-		if f.Anonymous && structOf(f.Type) != nil {
-			for inner := range structOf(f.Type).Fields() {
-				tr.dataKeys[snakeCase(inner.Name)] = true
-			}
+	for i, f := range info.unexported {
+		isData := uses[i] != unused && !isWriteOnly
+		if f.isValue || isData {
+			tr.suspects = append(tr.suspects, f)
+			tr.addFieldKeys(info.typ.FieldByIndex(f.index))
 		}
 	}
-	if len(tr.suspects) > 0 && (most != rejected || reflect.PointerTo(info.typ).Implements(jsonUnmarshalerType)) {
-		zero, _ := jsonOf(reflect.New(info.typ).Elem())
-		object, _ := zero.(map[string]any)
-		for key := range object {
-			tr.dataKeys[key] = true
+	if len(tr.suspects) == 0 {
+		return
+	}
+	if most != rejected || reflect.PointerTo(info.typ).Implements(jsonUnmarshalerType) {
+		tr.addJSONKeys(info.typ)
+	}
+}
+
+// findWriters adds the methods that use the unexported field at index to tr, and returns the most that any of them does with
+// it. It tries each embedded struct on the way too, since its methods may not be promoted.
+func (info *structInfo) findWriters(tr *traits, index []int) fieldUse {
+	most := unused
+	for depth := range index {
+		owner, inOwner := index[:depth], index[depth:]
+		t := structOf(typeAt(info.typ, owner))
+		for _, format := range formatsOf(t) {
+			use := format.useOf(t, inOwner)
+			tr.addWriter(writer{owner, format, use})
+			most = max(most, use)
 		}
+	}
+	return most
+}
+
+// addFieldKeys adds the key of f to tr.dataKeys, and the keys of its fields if it is an embedded struct.
+func (tr *traits) addFieldKeys(f reflect.StructField) {
+	tr.dataKeys[snakeCase(f.Name)] = true
+	if embedded := structOf(f.Type); f.Anonymous && embedded != nil {
+		for inner := range embedded.Fields() {
+			tr.dataKeys[snakeCase(inner.Name)] = true
+		}
+	}
+}
+
+// addJSONKeys adds the keys in the JSON of t's zero value to tr.dataKeys.
+func (tr *traits) addJSONKeys(t reflect.Type) {
+	zero, _ := jsonOf(reflect.New(t).Elem())
+	object, _ := zero.(map[string]any)
+	for key := range object {
+		tr.dataKeys[key] = true
 	}
 }
 
 // findNull finds out how a struct marks a value as NULL.
 func (info *structInfo) findNull(tr *traits) {
 	t := info.typ
+	candidates := info.possibleFlags()
+	if len(candidates) == 0 {
+		return
+	}
 	isContainer := isContainerColumn(t)
-	isZeroNull := sync.OnceValue(func() bool { return isContainer || isNullSample(t, func(reflect.Value) {}) })
-	for i := range info.fields {
-		f := &info.fields[i]
-		// Skip a promoted field if t has other fields too: it could mark the embedded struct as NULL, but not all of t.
-		if typeAt(t, f.index).Kind() != reflect.Bool || len(f.index) > 1 && t.NumField() > 1 || !isZeroNull() {
+	leaveZero := func(reflect.Value) {}
+	if !isContainer && !isNullSample(t, leaveZero) {
+		return
+	}
+	for _, f := range candidates {
+		if f.goName != "Valid" {
+			if tr.flag == nil && decidesNull(t, f) {
+				tr.flag = f
+			}
 			continue
 		}
-		isValid := f.goName == "Valid"
-		tr.nullable = tr.nullable || isValid && hasScanMethod(t)
-		unset := func(v reflect.Value) {
-			fill(v)
-			fieldAt(v, f.index).SetZero()
-		}
-		if isValid && isContainer || (isValid || tr.flag == nil) && isNullSample(t, unset) && !isNullSample(t, fill) {
+		tr.nullable = hasScanMethod(t)
+		if isContainer || decidesNull(t, f) { // Valid takes precedence over earlier fields
 			tr.flag = f
 		}
 	}
+}
+
+// possibleFlags returns the fields that could mark the struct as NULL.
+func (info *structInfo) possibleFlags() []*fieldInfo {
+	var flags []*fieldInfo
+	for i := range info.fields {
+		f := &info.fields[i]
+		// A promoted field could mark the embedded struct as NULL, but not the outer struct's other fields.
+		if isPromoted := len(f.index) > 1; isPromoted && info.typ.NumField() > 1 {
+			continue
+		}
+		if typeAt(info.typ, f.index).Kind() == reflect.Bool {
+			flags = append(flags, f)
+		}
+	}
+	return flags
+}
+
+// decidesNull reports whether a sample of t is NULL just because its field f is false.
+func decidesNull(t reflect.Type, f *fieldInfo) bool {
+	fillOthers := func(v reflect.Value) {
+		fill(v)
+		fieldAt(v, f.index).SetZero()
+	}
+	return isNullSample(t, fillOthers) && !isNullSample(t, fill)
 }
 
 // fieldUse describes how a struct's marshaling methods use one of its unexported fields.
@@ -188,8 +246,8 @@ const (
 func formatsOf(t reflect.Type) (usable []format) {
 	p := reflect.PointerTo(t)
 	for _, f := range formats {
-		// JSON that can't be read back is only for display.
-		if p.Implements(f.writer) && (f != jsonFormat || p.Implements(f.reader)) && !hasResource(t) {
+		isForDisplay := f == jsonFormat && !p.Implements(f.reader) // the JSON can't be read back
+		if p.Implements(f.writer) && !isForDisplay && !hasResource(t) {
 			usable = append(usable, f)
 		}
 	}
@@ -197,29 +255,25 @@ func formatsOf(t reflect.Type) (usable []format) {
 }
 
 // useOf classifies the field at index by marshaling samples of t with and without that field set, and comparing the output.
-func (f format) useOf(t reflect.Type, index []int) (use fieldUse) {
+func (f format) useOf(t reflect.Type, index []int) fieldUse {
+	use := unused
 	for _, fillOthers := range []bool{false, true} {
-		sample := func(isSet bool) reflect.Value {
-			v := reflect.New(t).Elem()
+		sample := newSample(t, index, fillOthers)
+		fill(fieldAt(sample, index))
+		with, err := f.write(sample)
+		again, _ := f.write(sample)
+		without, _ := f.write(newSample(t, index, fillOthers))
+		if err != nil {
 			if fillOthers {
-				fill(v)
+				return max(use, rejected)
 			}
-			field := fieldAt(v, index)
-			if field.SetZero(); isSet {
-				fill(field)
-			}
-			return v
-		}
-		v := sample(true)
-		with, err := f.write(v)
-		again, _ := f.write(v) // differs if the output is random, as with encryption
-		without, _ := f.write(sample(false))
-		if err != nil && fillOthers {
-			return max(use, rejected)
-		}
-		if err != nil || reflect.DeepEqual(with, without) || !reflect.DeepEqual(with, again) {
 			continue
 		}
+		isRandom := !reflect.DeepEqual(with, again) // as with encryption
+		if isRandom || reflect.DeepEqual(with, without) {
+			continue
+		}
+
 		back := reflect.New(t).Elem()
 		err = f.read(back, with)
 		switch output, _ := with.([]byte); {
@@ -235,19 +289,38 @@ func (f format) useOf(t reflect.Type, index []int) (use fieldUse) {
 	return use
 }
 
+// newSample returns a value of the struct t in which the field at index is zero.
+func newSample(t reflect.Type, index []int, fillOthers bool) reflect.Value {
+	v := reflect.New(t).Elem()
+	if fillOthers {
+		fill(v)
+	}
+	fieldAt(v, index).SetZero()
+	return v
+}
+
 // isNullSample reports whether a new value of type t is NULL after prepare has modified it. To find out, it calls the Value
 // method, or MarshalJSON if there is none.
 func isNullSample(t reflect.Type, prepare func(reflect.Value)) bool {
 	for _, f := range []format{sqlFormat, jsonFormat} {
-		if encodesItself(reflect.PointerTo(t), f.writer) && !hasResource(t) {
-			v := reflect.New(t).Elem()
-			prepare(v)
-			out, err := f.write(v)
-			text, _ := out.([]byte)
-			return err == nil && (out == nil || f == jsonFormat && string(text) == "null")
+		if !encodesItself(reflect.PointerTo(t), f.writer) || hasResource(t) {
+			continue
 		}
+		v := reflect.New(t).Elem()
+		prepare(v)
+		out, err := f.write(v)
+		return err == nil && f.isNull(out)
 	}
 	return false
+}
+
+// isNull reports whether a result of f.write stands for NULL.
+func (f format) isNull(out any) bool {
+	if f == jsonFormat {
+		text, _ := out.([]byte)
+		return string(text) == "null"
+	}
+	return out == nil
 }
 
 // Sample values for strings and for json.RawMessage. sampleText is also valid as a number and as JSON.

@@ -124,15 +124,9 @@ func Text(term any) (string, bool) {
 // characters are encoded as UTF-8.
 func (r *Reader) chardata(largest int64) ([]byte, bool) {
 	dst := []byte{}
-	var open []uint32 // for each open list, how many elements are left before its tail
-	for done := false; !done; done = len(open) == 0 {
-		isChar := false
-		if last := len(open) - 1; last >= 0 && open[last] > 0 {
-			open[last]--
-			isChar = true
-		} else if last >= 0 {
-			open = open[:last]
-		}
+	var open []uint32  // for each open list, how many elements are left before its tail
+	isElement := false // the next term is an element of a list, and not a tail or the outermost term
+	for {
 		switch r.in.Uint8() {
 		case tagNil:
 		case tagBinary:
@@ -146,16 +140,28 @@ func (r *Reader) chardata(largest int64) ([]byte, bool) {
 		case tagSmallInteger, tagInteger:
 			r.in.Seek(r.in.Offset() - 1)
 			c, _ := r.int()
-			if !isChar || c < 0 || c > largest || !utf8.ValidRune(rune(c)) {
+			if !isElement || !isCodePoint(c, largest) {
 				return nil, false
 			}
 			dst = appendChar(dst, c, largest)
 		default:
 			return nil, false
 		}
+
+		if len(open) == 0 {
+			return dst, r.in.Err() == nil
+		}
+		innermost := len(open) - 1
+		isElement = open[innermost] > 0
+		if isElement {
+			open[innermost]--
+		} else {
+			open = open[:innermost]
+		}
 	}
-	return dst, r.in.Err() == nil
 }
+
+func isCodePoint(c, largest int64) bool { return c >= 0 && c <= largest && utf8.ValidRune(rune(c)) }
 
 func appendChar(dst []byte, c, largest int64) []byte {
 	if largest == math.MaxUint8 {

@@ -148,8 +148,7 @@ func (s *Specs) sent(t reflect.Type) TypeSpec {
 
 // wrapped describes a wrapper type t, such as sql.NullTime, given the spec of the type that it wraps.
 func wrapped(t reflect.Type, spec TypeSpec) TypeSpec {
-	p := planOf(t)
-	if p.adapter == nil || p.inner != timeType || !hasField(t, reflect.StructField.IsExported) || !t.Implements(valuerType) {
+	if !isTimeColumn(t) {
 		return spec.orNil()
 	}
 	if t.Name() == "Date" {
@@ -157,6 +156,15 @@ func wrapped(t reflect.Type, spec TypeSpec) TypeSpec {
 	}
 	spec.Nullable = false
 	return typeOf("|", spec, typeOf("String.t")).orNil() // a time in a database may be "infinity"
+}
+
+// isTimeColumn reports whether t is a type such as pgtype.Timestamp, which adaptColumn converts to a time.Time.
+func isTimeColumn(t reflect.Type) bool {
+	p := planOf(t)
+	if p.adapter == nil || p.inner != timeType {
+		return false
+	}
+	return hasField(t, reflect.StructField.IsExported) && t.Implements(valuerType)
 }
 
 func (s *Specs) ofKind(t reflect.Type) TypeSpec {
@@ -295,8 +303,8 @@ func (s *Specs) ofField(t reflect.Type, f *fieldInfo) TypeSpec {
 		return s.Of(field)
 	}
 	spec := TypeSpec{Type: "keyword", Nullable: field.Kind() == reflect.Pointer}
-	if structOf(field) != nil {
-		if info, err := structInfoOf(structOf(field)); err == nil && info.rest != nil {
+	if inner := structOf(field); inner != nil {
+		if info, err := structInfoOf(inner); err == nil && info.rest != nil {
 			spec.Type = "list" // not a keyword list, because the keys in the "rest" field needn't be atoms
 		}
 	}

@@ -31,20 +31,28 @@ func (s *Specs) Accepted(t reflect.Type) TypeSpec {
 
 // accept implements Accepted.
 func (s *Specs) accept(a acceptor) TypeSpec {
-	switch t, p := a.typ, planOf(a.typ); {
+	t := a.typ
+	switch p := planOf(t); {
 	case p.receive == asBuiltin:
 		return p.builtin.accepted(s)
 	case isTermType(t):
 		return termSpec(t)
 	case p.receive == byAdapter && isOpaqueMessage(t):
 		return s.named(a, func() TypeSpec { return s.acceptStruct(a.of(p.inner)) })
-	case p.receive == byMethod, p.receive == asTerm, p.receive == byAdapter, isInterval(t), isRange(t), isTimeOfDay(t):
+	case p.receive == byMethod, p.receive == asTerm, p.receive == byAdapter:
+		return typeOf("term")
+	case isInterval(t), isRange(t), isTimeOfDay(t):
 		return typeOf("term")
 	case p.receive == asOptional:
 		return s.named(a, func() TypeSpec { return s.orNull(s.accept(a.of(p.inner))) })
 	case p.receive == byKind:
 		return s.acceptKind(a)
 	}
+	return s.acceptText(a)
+}
+
+// acceptText describes the terms that can be decoded into a type with UnmarshalText.
+func (s *Specs) acceptText(a acceptor) TypeSpec {
 	spec := typeOf("|", s.text(), typeOf("number"), typeOf("map"))
 	if a.typ.Kind() != reflect.Struct {
 		spec = typeOf("|", s.text(), s.acceptKind(a))
@@ -71,14 +79,7 @@ func (s *Specs) acceptKind(a acceptor) TypeSpec {
 	case reflect.Slice, reflect.Array:
 		return s.acceptList(a)
 	case reflect.Map:
-		return s.named(a, func() TypeSpec {
-			key, value := s.accept(a.of(t.Key())), s.accept(a.of(t.Elem()))
-			spec := typeOf("|", typeOf("map", key, value), typeOf("list", typeOf("tuple", key, value)), s.null())
-			if isSetType(t) {
-				spec.Args = append(spec.Args, typeOf("MapSet.t", key))
-			}
-			return spec
-		})
+		return s.named(a, func() TypeSpec { return s.acceptMap(a) })
 	case reflect.Struct:
 		if info, err := structInfoOf(t); t.Name() == "" && err == nil && info.isTuple {
 			return s.acceptStruct(a)
@@ -86,6 +87,16 @@ func (s *Specs) acceptKind(a acceptor) TypeSpec {
 		return s.named(a, func() TypeSpec { return s.acceptStruct(a) })
 	}
 	return s.ofKind(a.typ) // a number or a boolean
+}
+
+func (s *Specs) acceptMap(a acceptor) TypeSpec {
+	key := s.accept(a.of(a.typ.Key()))
+	value := s.accept(a.of(a.typ.Elem()))
+	spec := typeOf("|", typeOf("map", key, value), typeOf("list", typeOf("tuple", key, value)), s.null())
+	if isSetType(a.typ) {
+		spec.Args = append(spec.Args, typeOf("MapSet.t", key))
+	}
+	return spec
 }
 
 func (s *Specs) acceptList(a acceptor) TypeSpec {
@@ -114,7 +125,7 @@ func (s *Specs) acceptStruct(a acceptor) TypeSpec {
 		return typeOf("term")
 	}
 	field := func(f *fieldInfo) TypeSpec {
-		return s.accept(acceptor{a.typ.FieldByIndex(f.index).Type, a.strict || f.strict, f.isDecimal})
+		return s.accept(acceptor{typ: typeAt(a.typ, f.index), strict: a.strict || f.strict, decimal: f.isDecimal})
 	}
 	if info.isTuple {
 		return info.tupleSpec(field)
@@ -127,21 +138,35 @@ func (s *Specs) acceptStruct(a acceptor) TypeSpec {
 			keys = append(keys, KeySpec{Key: gen.Atom(f.former), Value: field(f), Optional: true})
 		}
 	}
-	term := typeOf("term")
-	spec := typeOf("|", TypeSpec{Type: "map", Keys: keys, Open: true}, typeOf("list", typeOf("tuple", term, term)))
+	spec := withAnyKeys(keys)
 	if a.strict && info.rest == nil && len(keys) > 0 {
-		text := typeOf("IO.chardata")
-		withModule := keys
-		if info.find(string(structKey)) < 0 {
-			withModule = append(slices.Clip(keys), KeySpec{Key: structKey, Value: typeOf("module"), Optional: true})
-		}
-		spec = typeOf("|", TypeSpec{Type: "list", Keys: keys}, typeOf("list", typeOf("tuple", text, term)),
-			TypeSpec{Type: "map", Keys: withModule, Args: []TypeSpec{text, term}})
+		spec = info.withOnlyKeys(keys)
 	}
 	if info.traits().nullable {
 		return s.orNull(spec)
 	}
 	return spec
+}
+
+// withAnyKeys describes a map or keyword list that may have other keys than the given ones.
+func withAnyKeys(keys []KeySpec) TypeSpec {
+	term := typeOf("term")
+	return typeOf("|", TypeSpec{Type: "map", Keys: keys, Open: true}, typeOf("list", typeOf("tuple", term, term)))
+}
+
+// withOnlyKeys describes a map or keyword list without other atoms as keys, except for the __struct__ key of a map.
+func (info *structInfo) withOnlyKeys(keys []KeySpec) TypeSpec {
+	text := typeOf("IO.chardata")
+	term := typeOf("term")
+	mapKeys := keys
+	if info.find(string(structKey)) < 0 {
+		mapKeys = append(slices.Clip(keys), KeySpec{Key: structKey, Value: typeOf("module"), Optional: true})
+	}
+	return typeOf("|",
+		TypeSpec{Type: "list", Keys: keys},
+		typeOf("list", typeOf("tuple", text, term)),
+		TypeSpec{Type: "map", Keys: mapKeys, Args: []TypeSpec{text, term}},
+	)
 }
 
 // text describes the terms that can be decoded into a string.
@@ -167,7 +192,9 @@ func (s *Specs) time() TypeSpec {
 
 // null describes the atoms that stand for a missing value.
 func (s *Specs) null() TypeSpec {
-	return s.named(acceptor{}, func() TypeSpec { return typeOf("|", atomSpec("nil"), atomSpec("undefined"), atomSpec("null")) })
+	return s.named(acceptor{}, func() TypeSpec {
+		return typeOf("|", atomSpec("nil"), atomSpec("undefined"), atomSpec("null"))
+	})
 }
 
 func (s *Specs) orNull(spec TypeSpec) TypeSpec {

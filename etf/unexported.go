@@ -42,38 +42,62 @@ func (info *structInfo) findUnexported(t reflect.Type, index []int, outer []refl
 	isChecked := slices.ContainsFunc(outer, hasOwnFormat) && !slices.ContainsFunc(outer, hasTags)
 	for f := range t.Fields() {
 		at := slices.Concat(index, f.Index)
-		switch isEmbedded := f.Anonymous && isPlainStruct(f.Type); {
-		case f.Name == "_" || f.Type.Size() == 0 || hasTag(f) || !isEmbedded && isLock(f.Type):
-		case isEmbedded && f.IsExported() && isOpaque(structOf(f.Type)):
-			if !isLock(f.Type) {
-				info.unexported = append(info.unexported, unexportedField{at, isValueType(structOf(f.Type))})
-			}
-		case isEmbedded:
-			info.findUnexported(structOf(f.Type), at, outer)
+		switch {
+		case f.Name == "_", f.Type.Size() == 0, hasTag(f):
+		case isFlattened(f):
+			info.findUnexportedInEmbedded(f, at, outer)
+		case isLock(f.Type):
 		case isChecked && !f.IsExported():
 			info.unexported = append(info.unexported, unexportedField{index: at})
 		}
 	}
 }
 
+// findUnexportedInEmbedded is like findUnexported for the embedded struct f. An exported type without exported fields
+// counts as one unexported field.
+func (info *structInfo) findUnexportedInEmbedded(f reflect.StructField, index []int, outer []reflect.Type) {
+	t := structOf(f.Type)
+	if !f.IsExported() || !isOpaque(t) {
+		info.findUnexported(t, index, outer)
+		return
+	}
+	if !isLock(f.Type) {
+		info.unexported = append(info.unexported, unexportedField{index: index, isValue: isValueType(t)})
+	}
+}
+
 // isOpaque reports whether the struct t has state, but no exported fields.
 func isOpaque(t reflect.Type) bool {
-	isExported := func(f reflect.StructField) bool { return f.IsExported() && !(f.Anonymous && isPlainStruct(f.Type)) }
-	return t.Size() > 0 && !hasTags(t) && !isGeneratedMessage(t) && !slices.ContainsFunc(reflect.VisibleFields(t), isExported)
+	if t.Size() == 0 || hasTags(t) || isGeneratedMessage(t) {
+		return false
+	}
+	isSent := func(f reflect.StructField) bool { return f.IsExported() && !isFlattened(f) }
+	return !slices.ContainsFunc(reflect.VisibleFields(t), isSent)
 }
 
 // isValueType reports whether an opaque struct holds data, rather than being a helper such as a counter or a logger. It
 // assumes so if t has marshaling methods, or if t has a String method and is either immutable or a buffer.
 func isValueType(t reflect.Type) bool {
+	if hasResource(t) {
+		return false
+	}
+	if hasOwnFormat(t) {
+		return true
+	}
 	p := reflect.PointerTo(t)
-	isStringer := p.Implements(reflect.TypeFor[fmt.Stringer]())
-	isImmutable, isBuffer := p.NumMethod() == t.NumMethod(), p.Implements(reflect.TypeFor[io.Writer]())
-	return !hasResource(t) && (hasOwnFormat(t) || isStringer && (isImmutable || isBuffer))
+	if !p.Implements(reflect.TypeFor[fmt.Stringer]()) {
+		return false
+	}
+	isImmutable := p.NumMethod() == t.NumMethod()
+	isBuffer := p.Implements(reflect.TypeFor[io.Writer]())
+	return isImmutable || isBuffer
 }
 
 func isLock(t reflect.Type) bool {
-	s := structOf(t)
-	return implements(t, reflect.TypeFor[sync.Locker]()) || s != nil && s.PkgPath() == "sync"
+	if s := structOf(t); s != nil && s.PkgPath() == "sync" {
+		return true
+	}
+	return implements(t, reflect.TypeFor[sync.Locker]())
 }
 
 func hasTag(f reflect.StructField) bool {
@@ -101,7 +125,13 @@ func (tr *traits) isNil(v reflect.Value) bool {
 // which fields were present in the map.
 func (info *structInfo) checkFlag(v reflect.Value, seen []bool) error {
 	flag := info.traits().flag
-	if flag == nil || seen[info.find(string(flag.name))] || isSet(v, flag.index) || flag.goName != "Valid" && v.IsZero() {
+	if flag == nil {
+		return nil
+	}
+	if seen[info.find(string(flag.name))] || isSet(v, flag.index) {
+		return nil
+	}
+	if flag.goName != "Valid" && v.IsZero() { // the map has set nothing that NULL would discard
 		return nil
 	}
 	return valueErrorf("%v would be NULL; send a map with all its keys: %s", info.typ, strings.Join(info.names(), ", "))
@@ -114,13 +144,7 @@ func (info *structInfo) hasHiddenData() bool {
 
 // checkSent returns an error if sending the fields of v would lose data.
 func (info *structInfo) checkSent(v reflect.Value) error {
-	var hasValue, hasSuspect bool
-	for _, f := range info.traits().suspects {
-		if isSet(v, f.index) {
-			hasValue, hasSuspect = hasValue || f.isValue, true
-		}
-	}
-	if hasValue || hasSuspect && info.needsUnexported(addressable(v)) {
+	if info.losesUnexported(v) {
 		return unexportedError(info.typ, "keeps")
 	}
 	if info.isExtendable {
@@ -129,28 +153,59 @@ func (info *structInfo) checkSent(v reflect.Value) error {
 	return nil
 }
 
-// needsUnexported writes copies of v with and without its unexported fields, and reports whether the results differ. It
-// clears all those fields, because one that caches the output would hide the loss of the others.
+// losesUnexported reports whether v has data in its unexported fields.
+func (info *structInfo) losesUnexported(v reflect.Value) bool {
+	hasSuspect := false
+	for _, f := range info.traits().suspects {
+		if !isSet(v, f.index) {
+			continue
+		}
+		if f.isValue {
+			return true
+		}
+		hasSuspect = true
+	}
+	return hasSuspect && info.needsUnexported(addressable(v))
+}
+
+// needsUnexported writes copies of v with and without its unexported fields, and reports whether the results differ.
 func (info *structInfo) needsUnexported(v reflect.Value) bool {
+	inProgress := info.comparisons.Add(1)
 	defer info.comparisons.Add(-1)
-	if info.comparisons.Add(1) > 1 && safe.Inside(writer.differs) { // a marshaling method has called this package
+	// A marshaling method that calls Marshal would start another comparison, without end. That method is user code and
+	// takes no argument that could say so, and only the stack tells its call from that of another goroutine.
+	if inProgress > 1 && safe.Inside(writer.differs) {
 		return false
 	}
-	return slices.ContainsFunc(info.traits().writers, func(w writer) bool {
-		owner, _ := v.FieldByIndexErr(w.owner)
-		if owner = reflect.Indirect(owner); !owner.IsValid() {
-			return false
+	for _, w := range info.traits().writers {
+		with, without, ok := info.copiesToCompare(v, w.owner)
+		if ok && w.differs(with, without) {
+			return true
 		}
-		with, without := reflect.New(owner.Type()).Elem(), reflect.New(owner.Type()).Elem()
-		with.Set(reflect.NewAt(owner.Type(), owner.Addr().UnsafePointer()).Elem())
-		without.Set(with)
-		for _, f := range info.unexported {
-			if n := len(w.owner); len(f.index) > n && slices.Equal(f.index[:n], w.owner) && isSet(v, f.index) {
-				fieldAt(without, f.index[n:]).SetZero()
-			}
+	}
+	return false
+}
+
+// copiesToCompare returns two copies of the struct at index in v, or false if it is behind a nil pointer. In the second copy,
+// all unexported fields are cleared, because one that caches the output would hide the loss of the others.
+func (info *structInfo) copiesToCompare(v reflect.Value, index []int) (with, without reflect.Value, ok bool) {
+	owner, _ := v.FieldByIndexErr(index)
+	owner = reflect.Indirect(owner)
+	if !owner.IsValid() {
+		return with, without, false
+	}
+	t := owner.Type()
+	readable := reflect.NewAt(t, owner.Addr().UnsafePointer()).Elem() // the embedded struct may be unexported
+	with = reflect.New(t).Elem()
+	with.Set(readable)
+	without = reflect.New(t).Elem()
+	without.Set(readable)
+	for _, f := range info.unexported {
+		if isWithin(f.index, index) && isSet(v, f.index) {
+			fieldAt(without, f.index[len(index):]).SetZero()
 		}
-		return w.differs(with, without)
-	})
+	}
+	return with, without, true
 }
 
 // stableRepeats is how often two outputs must recur before their difference counts. Output that varies, as with encryption
@@ -159,7 +214,7 @@ const stableRepeats = 32
 
 // differs reports whether w writes a and b differently. If it rejects a, or if its output varies, the samples decide.
 func (w writer) differs(a, b reflect.Value) bool {
-	var first [2]any
+	var previous [2]any
 	for i := range stableRepeats {
 		outA, errA := w.format.write(a)
 		outB, errB := w.format.write(b)
@@ -169,10 +224,12 @@ func (w writer) differs(a, b reflect.Value) bool {
 			return false
 		case w.use != rejected:
 			return true
-		case errA != nil, i > 0 && !reflect.DeepEqual(outputs, first):
+		case errA != nil:
+			return false
+		case i > 0 && !reflect.DeepEqual(outputs, previous): // the output varies
 			return false
 		}
-		first = outputs
+		previous = outputs
 	}
 	return true
 }
@@ -194,5 +251,6 @@ func typeAt(t reflect.Type, index []int) reflect.Type {
 const wrapperHint = "use another type, or wrap it in a type with the methods MarshalETF and UnmarshalETF"
 
 func unexportedError(t reflect.Type, keeps string) error {
-	return valueErrorf(`%v %s data in unexported fields, which can't be converted; %s, or tag these fields etf:"-"`, t, keeps, wrapperHint)
+	return valueErrorf(`%v %s data in unexported fields, which can't be converted; %s, or tag these fields etf:"-"`,
+		t, keeps, wrapperHint)
 }

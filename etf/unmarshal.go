@@ -200,11 +200,20 @@ func decodeTerm(r *Reader, v reflect.Value) error {
 	if ref, isRef := term.(gen.Ref); isRef && t == reflect.TypeFor[gen.Alias]() {
 		term = gen.Alias(ref)
 	}
-	if value := reflect.ValueOf(term); value.Type() == t || t.Kind() == reflect.Interface && value.Type().AssignableTo(t) {
-		v.Set(value)
-		return nil
+	value := reflect.ValueOf(term)
+	if !canHold(t, value.Type()) {
+		return r.misfit(term, t)
 	}
-	return r.misfit(term, t)
+	v.Set(value)
+	return nil
+}
+
+// canHold reports whether a variable of type t can hold a term of the given type.
+func canHold(t, term reflect.Type) bool {
+	if t.Kind() == reflect.Interface {
+		return term.Implements(t)
+	}
+	return term == t
 }
 
 func decodeBool(r *Reader, v reflect.Value) error {
@@ -281,7 +290,8 @@ func decodeFloat(r *Reader, v reflect.Value) error {
 	case int64:
 		f = float64(term)
 	case *big.Int:
-		if f, _ = new(big.Float).SetInt(term).Float64(); math.IsInf(f, 0) {
+		f, _ = new(big.Float).SetInt(term).Float64()
+		if math.IsInf(f, 0) {
 			return r.misfit(term, v.Type())
 		}
 	default:
@@ -394,27 +404,36 @@ func (r *Reader) eachElement(t reflect.Type, f func(i, left int) error) error {
 	case tagNil:
 		return nil
 	case tagList:
-		if err := r.each("list", int(r.in.Uint32()), 1, f); err != nil || r.in.Uint8() == tagNil {
+		if err := r.each("list", int(r.in.Uint32()), 1, f); err != nil {
 			return err
 		}
-	case tagString: // a list of integers from 0 to 255, each in one byte
-		b := r.in.Bytes(int(r.in.Uint16()))
-		terms := make([]byte, 0, 2*len(b))
-		for _, c := range b {
-			terms = append(terms, tagSmallInteger, c)
-		}
-		return r.readFrom(terms, func() error {
-			for i := range b {
-				if err := f(i, len(b)-i); err != nil {
-					return err
-				}
-			}
+		if tail := r.in.Uint8(); tail == tagNil {
 			return nil
-		})
+		}
+	case tagString:
+		return r.eachByte(f)
 	case tagMap:
 		return r.mapSet(t, f)
 	}
 	return r.mismatch(at, t)
+}
+
+// eachByte implements eachElement for a STRING_EXT, a list of integers from 0 to 255 that each take one byte. It expands them
+// to the terms that f expects.
+func (r *Reader) eachByte(f func(i, left int) error) error {
+	b := r.in.Bytes(int(r.in.Uint16()))
+	terms := make([]byte, 0, 2*len(b))
+	for _, c := range b {
+		terms = append(terms, tagSmallInteger, c)
+	}
+	return r.readFrom(terms, func() error {
+		for i := range b {
+			if err := f(i, len(b)-i); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 func decodeBytes(r *Reader, v reflect.Value) error {
@@ -432,23 +451,11 @@ func decodeBytes(r *Reader, v reflect.Value) error {
 }
 
 func newArrayDecoder(t reflect.Type) decodeFunc {
+	if isBytes(t) {
+		return decodeByteArray
+	}
 	elem := lazyDecoder(t.Elem())
 	return func(r *Reader, v reflect.Value) error {
-		if isBytes(t) {
-			var b []byte
-			at := r.in.Offset()
-			if err := r.into(&b); err != nil {
-				return err
-			}
-			if b == nil {
-				return r.mismatch(at, t)
-			}
-			if len(b) != t.Len() {
-				return valueErrorf("%d bytes don't fit %v", len(b), t)
-			}
-			copy(v.Bytes(), b)
-			return nil
-		}
 		stored := 0
 		store := func(i, left int) error {
 			if i+left != t.Len() {
@@ -467,10 +474,26 @@ func newArrayDecoder(t reflect.Type) decodeFunc {
 			err = r.eachElement(t, store)
 		}
 		if err == nil && stored < t.Len() {
-			err = valueErrorf("%d elements don't fit %v", stored, t)
+			return valueErrorf("%d elements don't fit %v", stored, t)
 		}
 		return err
 	}
+}
+
+func decodeByteArray(r *Reader, v reflect.Value) error {
+	at := r.in.Offset()
+	var b []byte
+	if err := r.into(&b); err != nil {
+		return err
+	}
+	if b == nil { // the term is nil, which only a slice accepts
+		return r.mismatch(at, v.Type())
+	}
+	if len(b) != v.Len() {
+		return valueErrorf("%d bytes don't fit %v", len(b), v.Type())
+	}
+	copy(v.Bytes(), b)
+	return nil
 }
 
 // tupleSize reads the tag and size of a tuple. For other terms, it reads nothing and returns false.
@@ -502,8 +525,9 @@ func (r *Reader) each(container string, n, size int, f func(i, left int) error) 
 }
 
 func newMapDecoder(t reflect.Type) decodeFunc {
-	key, value := lazyDecoder(t.Key()), lazyDecoder(t.Elem())
-	if t.Elem() == reflect.TypeFor[any]() && t.Key().Kind() == reflect.String && t.Key() != atomType {
+	key := lazyDecoder(t.Key())
+	value := lazyDecoder(t.Elem())
+	if isJSONObject(t) {
 		value = func() decodeFunc { return decodePlain }
 	}
 	return func(r *Reader, v reflect.Value) error {
@@ -512,15 +536,15 @@ func newMapDecoder(t reflect.Type) decodeFunc {
 		tag, _, _ := r.in.Peek2()
 		entries, err := r.eachPair(t, func(int) error {
 			k, err := r.mapKeyOf(t, key())
-			switch {
-			case err != nil || r.in.Err() != nil:
+			if err != nil || r.in.Err() != nil {
 				return err
-			case !out.MapIndex(k).IsValid():
-			case tag == tagList: // if a keyword list repeats a key, the first value wins
-				r.skip()
+			}
+			if isRepeated := out.MapIndex(k).IsValid(); isRepeated {
+				if tag != tagList {
+					return valueErrorf("two keys have the same %v value", t.Key())
+				}
+				r.skip() // in a keyword list, the first value wins
 				return nil
-			default:
-				return valueErrorf("two keys have the same %v value", t.Key())
 			}
 			val := reflect.New(t.Elem()).Elem()
 			if err := value()(r, val); err != nil {
@@ -532,12 +556,17 @@ func newMapDecoder(t reflect.Type) decodeFunc {
 		if err != nil || r.in.Err() != nil {
 			return err
 		}
-		if !entries.mayIgnoreKeyless(false, true) {
+		if !entries.fitsMap() {
 			return r.mismatch(at, t)
 		}
 		v.Set(out)
 		return nil
 	}
+}
+
+// isJSONObject reports whether the map type t is like map[string]any, whose values are converted by Plain.
+func isJSONObject(t reflect.Type) bool {
+	return t.Elem() == reflect.TypeFor[any]() && t.Key().Kind() == reflect.String && t.Key() != atomType
 }
 
 // nullableMap is like nullable, but if the map type has an UnmarshalJSON method, nil is decoded by calling that method with
@@ -550,7 +579,9 @@ func nullableMap(t reflect.Type, decode decodeFunc) decodeFunc {
 		if !r.isNull() {
 			return decode(r, v)
 		}
-		if v.SetZero(); jsonFormat.read(v, []byte("null")) != nil || v.Len() == 0 {
+		v.SetZero()
+		err := jsonFormat.read(v, []byte("null"))
+		if err != nil || v.Len() == 0 {
 			v.SetZero()
 		}
 		return nil
@@ -570,7 +601,8 @@ func acceptSet(t reflect.Type, decode decodeFunc) decodeFunc {
 		if module, _ := start.module(); module != moduleMapSet {
 			return err
 		}
-		if *r = start; !isSetType(t) {
+		*r = start
+		if !isSetType(t) {
 			return valueErrorf("a MapSet doesn't fit %v; use a slice or a map[%v]struct{}", t, t.Key())
 		}
 		v.Set(reflect.MakeMap(t))
@@ -591,7 +623,8 @@ func isSetType(t reflect.Type) bool {
 
 // mapKeyOf decodes a key of the map type t.
 func (r *Reader) mapKeyOf(t reflect.Type, decode decodeFunc) (reflect.Value, error) {
-	at, k := r.in.Offset(), reflect.New(t.Key()).Elem()
+	at := r.in.Offset()
+	k := reflect.New(t.Key()).Elem()
 	r.mapKey = true
 	err := decode(r, k)
 	r.mapKey = false
@@ -602,18 +635,26 @@ func (r *Reader) mapKeyOf(t reflect.Type, decode decodeFunc) (reflect.Value, err
 		return k, err
 	}
 	if k.Kind() == reflect.Interface {
-		if b, ok := k.Interface().([]byte); ok { // a slice can't be a map key, so use a string
-			k.Set(reflect.ValueOf(string(b)))
-		} else if list, ok := k.Interface().(List); ok {
-			if text, _ := Text(list); text != "" && isMeantAsText(text) {
-				k.Set(reflect.ValueOf(text))
-			}
+		if text, ok := stringKey(k.Interface()); ok {
+			k.Set(reflect.ValueOf(text))
 		}
 	}
 	if !k.Comparable() {
 		return k, valueErrorf("%s can't be the key of a Go map; use etf.Map", r.describe(r.reread(at)))
 	}
 	return k, nil
+}
+
+// stringKey converts a binary or a printable charlist to a string, because a slice can't be the key of a Go map.
+func stringKey(term any) (string, bool) {
+	switch key := term.(type) {
+	case []byte:
+		return string(key), true
+	case List:
+		text, _ := Text(term)
+		return text, text != "" && isMeantAsText(text)
+	}
+	return "", false
 }
 
 // eachPair is like eachElement for a map or property list. f decodes one key and its value. It receives the key's offset

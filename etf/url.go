@@ -1,7 +1,6 @@
 package etf
 
 import (
-	"cmp"
 	"net/netip"
 	"net/url"
 	"reflect"
@@ -38,24 +37,59 @@ var percentEscape = regexp.MustCompile(`%[[:xdigit:]]{2}`)
 
 // isFromErlang reports whether a map comes from uri_string:parse/1, and would be misread as the fields of a url.URL.
 func (u parsedURI) isFromErlang() bool {
-	host := *cmp.Or(u.Host, new(string))
-	address, _ := netip.ParseAddr(host)
-	isOpaque := u.Scheme != "" && u.Host == nil && u.Path != "" && u.Path[0] != '/'
-	isEscaped := percentEscape.MatchString(u.Path+" "+u.Fragment) && !strings.ContainsAny(u.Path, " ?#")
+	if u.Module != "" || u.hasGoKey() {
+		return false
+	}
+	if u.Port != "" || u.Query != "" || u.Userinfo != "" { // a url.URL has no fields with these names
+		return true
+	}
+	return u.hasBareIPv6() || u.isOpaque() || u.isEscaped()
+}
+
+// hasGoKey reports whether the map has a key that only a url.URL has, such as raw_query.
+func (u parsedURI) hasGoKey() bool {
 	fields, _ := structInfoOf(reflect.TypeFor[url.URL]())
-	hasGoKey := slices.ContainsFunc(u.Rest, func(p Pair) bool { return fields.find(displayText(p.Key)) >= 0 })
-	return u.Module == "" && !hasGoKey && (u.Port+u.Query+u.Userinfo != "" || address.Is6() || isOpaque || isEscaped)
+	return slices.ContainsFunc(u.Rest, func(p Pair) bool { return fields.find(displayText(p.Key)) >= 0 })
+}
+
+// hasBareIPv6 reports whether the host is an IPv6 address without the brackets that it has in a url.URL.
+func (u parsedURI) hasBareIPv6() bool {
+	if u.Host == nil {
+		return false
+	}
+	address, _ := netip.ParseAddr(*u.Host)
+	return address.Is6()
+}
+
+// isOpaque reports whether the URI is like mailto:ada@example.org, which has no path in a url.URL.
+func (u parsedURI) isOpaque() bool { return u.Scheme != "" && u.Host == nil && u.hasRelativePath() }
+
+func (u parsedURI) hasRelativePath() bool { return u.Path != "" && u.Path[0] != '/' }
+
+// isEscaped reports whether the path or the fragment is percent-encoded. A url.URL holds them decoded.
+func (u parsedURI) isEscaped() bool {
+	if strings.ContainsAny(u.Path, " ?#") {
+		return false
+	}
+	return percentEscape.MatchString(u.Path) || percentEscape.MatchString(u.Fragment)
 }
 
 // decodeURL accepts text, a parsed URI, and the fields of a url.URL.
 func decodeURL(r *Reader, v reflect.Value) error {
-	if r.hasFields() {
-		var uri parsedURI
-		if ahead := *r; ahead.into(&uri) != nil || !uri.isFromErlang() {
-			return newKindDecoder(v.Type())(r, v)
-		}
+	if r.hasFields() && !r.isErlangURI() {
+		return newKindDecoder(v.Type())(r, v)
 	}
 	return storeTerm(storeURL)(r, v)
+}
+
+// isErlangURI reports whether the next term is a result of uri_string:parse/1. It consumes no input.
+func (r *Reader) isErlangURI() bool {
+	ahead := *r
+	var uri parsedURI
+	if err := ahead.into(&uri); err != nil {
+		return false
+	}
+	return uri.isFromErlang()
 }
 
 func storeURL(v reflect.Value, term any) error {
@@ -144,7 +178,7 @@ func (u parsedURI) text() string {
 			text += u.Userinfo + "@"
 		}
 		text += u.hostAndPort()
-		if u.Path != "" && u.Path[0] != '/' {
+		if u.hasRelativePath() {
 			text += "/"
 		}
 	}
