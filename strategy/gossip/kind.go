@@ -32,7 +32,8 @@ func (o *options) Make(env strategy.Env) (strategy.Strategy, error) {
 	if o.Secret != "" && o.SecretFile != "" {
 		return nil, errors.New("has both secret and secret_file: set only one of them")
 	}
-	o.Secret, o.Logger = cmp.Or(o.Secret, o.SecretFile), env.Logger
+	o.Secret = cmp.Or(o.Secret, o.SecretFile)
+	o.Logger = env.Logger
 	if !env.Silent {
 		o.Self = env.Self
 	}

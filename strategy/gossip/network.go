@@ -175,12 +175,21 @@ func newIface(f net.Interface, addrs []net.Addr) iface {
 // flag, falling back to the loopback interface. It returns an error if a named interface is missing or down.
 func choose(all []iface, wanted []string, flag net.Flags) error {
 	var up []*iface
-	var names, missing []string
 	for i := range all {
-		if f := &all[i]; f.Flags&net.FlagUp != 0 {
-			up, names = append(up, f), append(names, f.Name)
+		if all[i].Flags&net.FlagUp != 0 {
+			up = append(up, &all[i])
 		}
 	}
+	if len(wanted) > 0 {
+		return chooseWanted(up, wanted)
+	}
+	chooseCapable(up, flag)
+	return nil
+}
+
+// chooseWanted marks the interfaces with the given names or addresses as used.
+func chooseWanted(up []*iface, wanted []string) error {
+	var missing []string
 	for _, w := range wanted {
 		i := slices.IndexFunc(up, func(f *iface) bool {
 			return f.Name == w || slices.ContainsFunc(f.addrs, func(a netip.Addr) bool { return a.String() == w })
@@ -191,23 +200,31 @@ func choose(all []iface, wanted []string, flag net.Flags) error {
 			up[i].used = true
 		}
 	}
-	if missing != nil {
-		return &NetworkError{Op: "use interface " + strings.Join(missing, ", "),
-			Err:  errors.New("it doesn't exist or is down"),
-			Hint: "available: " + strings.Join(names, ", ")}
-	}
-	if len(wanted) > 0 {
+	if missing == nil {
 		return nil
 	}
-	found := false
+	var names []string
 	for _, f := range up {
-		f.used = len(f.addrs) > 0 && f.Flags&flag != 0 && f.Flags&net.FlagLoopback == 0
-		found = found || f.used
+		names = append(names, f.Name)
+	}
+	return &NetworkError{
+		Op:   "use interface " + strings.Join(missing, ", "),
+		Err:  errors.New("it doesn't exist or is down"),
+		Hint: "available: " + strings.Join(names, ", "),
+	}
+}
+
+// chooseCapable marks the interfaces with an address and the flag as used. Loopback interfaces are only used if there is no other.
+func chooseCapable(up []*iface, flag net.Flags) {
+	isLoopback := func(f *iface) bool { return f.Flags&net.FlagLoopback != 0 }
+	isCapable := func(f *iface) bool { return len(f.addrs) > 0 && f.Flags&flag != 0 && !isLoopback(f) }
+	isChosen := isCapable
+	if !slices.ContainsFunc(up, isCapable) {
+		isChosen = isLoopback
 	}
 	for _, f := range up {
-		f.used = f.used || !found && f.Flags&net.FlagLoopback != 0
+		f.used = isChosen(f)
 	}
-	return nil
 }
 
 // writeTimeout limits how long a write may block on a full socket buffer.
@@ -215,7 +232,8 @@ const writeTimeout = time.Second
 
 // send sends a packet to all destinations. It logs each failure, but returns an error only if every send fails.
 func (n *network) send(packet []byte) error {
-	worked, failed := false, errNoDestinations()
+	worked := false
+	failed := errNoDestinations()
 	for _, d := range n.destinations {
 		err := n.sendTo(d, packet)
 		n.report("send to "+d.String(), err)
@@ -267,14 +285,17 @@ const (
 func (n *network) read() {
 	defer close(n.packets)
 	var limit limiter
-	codec, buf := newCodec(n.s.Secret), make([]byte, maxPacket)
-	for failures := 0; ; {
+	codec := newCodec(n.s.Secret)
+	buf := make([]byte, maxPacket)
+	failures := 0
+	for {
 		size, cm, source, err := n.conn.ReadFrom(buf)
 		switch {
 		case errors.Is(err, net.ErrClosed):
 			return
 		case err != nil:
-			if failures++; failures == maxReadErrors {
+			failures++
+			if failures == maxReadErrors {
 				n.err = &NetworkError{Op: fmt.Sprintf("read from UDP port %d", n.s.port()), Err: err}
 				return
 			}
@@ -305,7 +326,8 @@ func (n *network) inspect(p *Packet) {
 	local := p.From.Addr().IsUnspecified()
 	for _, f := range n.interfaces {
 		if f.Index == p.index {
-			p.Interface, used = f.Name, used || f.used
+			p.Interface = f.Name
+			used = used || f.used
 		}
 		local = local || slices.Contains(f.addrs, p.From.Addr())
 	}
@@ -367,7 +389,8 @@ type limiter struct {
 // allow reports whether another packet from source is within the limit.
 func (l *limiter) allow(source netip.Addr, now time.Time) bool {
 	if now.Sub(l.since) >= time.Second {
-		l.packets, l.since = make(map[netip.Addr]int), now
+		l.packets = make(map[netip.Addr]int)
+		l.since = now
 	}
 	if _, known := l.packets[source]; !known && len(l.packets) >= maxSources {
 		source = netip.Addr{} // all further addresses share one counter, so that forged addresses can't grow the map

@@ -244,7 +244,8 @@ func (m *members) apply(p *Packet) (changed bool, drop Drop) {
 	case !ok && m.full(p.From.Addr()):
 		return false, DropCrowded
 	}
-	if changed, ok = m.nodes.Put(p.Node, p.From, p.At.Add(m.expire)); !ok {
+	changed, ok = m.nodes.Put(p.Node, p.From, p.At.Add(m.expire))
+	if !ok {
 		return false, DropCrowded
 	}
 	return changed, ""

@@ -140,7 +140,8 @@ func (s *Strategy) config(a *api) (*rest.Config, error) {
 // inCluster returns the configuration for a pod with a service account.
 func (s *Strategy) inCluster(a *api, host string) (*rest.Config, error) {
 	dir := cmp.Or(s.ServiceAccount, DefaultServiceAccount)
-	token, ca := filepath.Join(dir, "token"), filepath.Join(dir, "ca.crt")
+	token := filepath.Join(dir, "token")
+	ca := filepath.Join(dir, "ca.crt")
 	if _, err := os.Stat(token); err != nil {
 		return nil, fmt.Errorf("kubernetes: this pod has no token for its service account: %w; "+
 			"set automountServiceAccountToken in its spec, or use a kubeconfig", err)
@@ -148,12 +149,14 @@ func (s *Strategy) inCluster(a *api, host string) (*rest.Config, error) {
 	a.namespace = s.Namespace
 	if a.namespace == "" {
 		b, err := os.ReadFile(filepath.Join(dir, "namespace"))
-		if a.namespace = strings.TrimSpace(string(b)); a.namespace == "" {
+		a.namespace = strings.TrimSpace(string(b))
+		if a.namespace == "" {
 			err = cmp.Or(err, errors.New("the file is empty"))
 			return nil, fmt.Errorf("kubernetes: the namespace of this pod is unknown, set one: %w", err)
 		}
 	}
-	a.identity, a.authority = "the token in "+token, "the CA in "+ca
+	a.identity = "the token in " + token
+	a.authority = "the CA in " + ca
 	return &rest.Config{
 		Host:            "https://" + net.JoinHostPort(host, cmp.Or(os.Getenv("KUBERNETES_SERVICE_PORT"), "443")),
 		BearerTokenFile: token,
@@ -181,15 +184,15 @@ func (s *Strategy) kubeconfig(a *api) (*rest.Config, error) {
 	case err != nil:
 		return nil, fmt.Errorf("kubernetes: %s: %w", from, err)
 	}
-	if a.namespace = s.Namespace; a.namespace == "" {
-		if a.namespace, _, err = loaded.Namespace(); err != nil {
+	a.namespace = s.Namespace
+	if a.namespace == "" {
+		a.namespace, _, err = loaded.Namespace()
+		if err != nil {
 			return nil, fmt.Errorf("kubernetes: %s: %w", from, err)
 		}
 	}
-	a.identity, a.authority = "the user in "+from, "the CA in "+from
-	if cfg.CAFile != "" {
-		a.authority = "the CA in " + cfg.CAFile
-	}
+	a.identity = "the user in " + from
+	a.authority = "the CA in " + cmp.Or(cfg.CAFile, from)
 	return cfg, nil
 }
 

@@ -166,12 +166,11 @@ func (s *Strategy) Check() error {
 	if err := strategy.CheckBasename(cmp.Or(s.Basename, "*")); err != nil {
 		add("Basename", "%v", err)
 	}
-	lookup := cmp.Or(s.Lookup, LookupEndpointSlices)
 	switch {
-	case s.Selector != "" || s.Service != "" && lookup != LookupPods:
-	case lookup == LookupPods:
+	case s.Selector != "":
+	case s.Lookup == LookupPods:
 		add("Selector", "is missing: specify labels such as app=shop")
-	default:
+	case s.Service == "":
 		add("Selector", "is missing: specify labels such as app=shop, or a service")
 	}
 	if _, err := labels.Parse(s.Selector); err != nil {

@@ -66,21 +66,33 @@ func (h *HTTP) Check() error {
 // urlProblem describes why the URL is invalid, or returns "". It doesn't quote the URL, which may
 // contain a password.
 func (h *HTTP) urlProblem() string {
-	u, err := url.Parse(h.URL)
-	switch {
-	case h.URL == "":
+	if h.URL == "" {
 		return "is missing: specify the http or https URL of a node list"
-	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
+	}
+	u, err := url.Parse(h.URL)
+	if err != nil || !isWebURL(u) {
 		return "is not a URL of the form https://host/path"
-	case u.Scheme == "http" && !isLoopback(u.Hostname()) && (h.TokenFile != "" || u.User != nil):
+	}
+	hasCredentials := h.TokenFile != "" || u.User != nil
+	if hasCredentials && u.Scheme == "http" && !isLoopback(u.Hostname()) {
 		return "uses http, which would send the token or password unencrypted: use https"
 	}
 	return ""
 }
 
 func isLoopback(host string) bool {
+	if host == "localhost" {
+		return true
+	}
 	ip, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && ip.IsLoopback()
+	return err == nil && ip.IsLoopback()
+}
+
+func isWebURL(u *url.URL) bool {
+	if u.Host == "" {
+		return false
+	}
+	return u.Scheme == "http" || u.Scheme == "https"
 }
 
 // Run implements [strategy.Strategy]. It sends a set after each request.

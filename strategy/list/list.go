@@ -121,20 +121,14 @@ func parseText(text string) ([]strategy.Node, error) {
 		case isOutput, m[2] == "":
 			continue
 		}
-		for i, word := range input.Words(line) {
-			last := len(nodes) - 1
-			if !strings.Contains(word, "@") && (i > 0 || isAddress) {
-				nodes[last].Address = strings.TrimSpace(nodes[last].Address + " " + word)
-			} else {
-				nodes = append(nodes, strategy.Node{Name: word})
-			}
-		}
+		nodes = appendWords(nodes, input.Words(line), isAddress)
 		for _, n := range nodes[min(checked, max(len(nodes)-1, 0)):] {
 			if err := check(n); err != nil {
 				return nil, &input.LineError{Line: number, Problem: err.Error()}
 			}
 		}
-		if checked = len(nodes); checked > maxNodes {
+		checked = len(nodes)
+		if checked > maxNodes {
 			return nil, &input.LineError{Line: number, Problem: fmt.Sprintf("more than %d nodes", maxNodes)}
 		}
 	}
@@ -155,7 +149,8 @@ func parseJSON(text string) ([]strategy.Node, error) {
 		offset = max(offset, syntax.Offset)
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		offset, err = int64(len(text)), errors.New("unexpected end of JSON input")
+		offset = int64(len(text))
+		err = errors.New("unexpected end of JSON input")
 	}
 	return nil, &input.LineError{Line: input.LineAt(text, int(offset)), Problem: strings.TrimPrefix(err.Error(), "json: ")}
 }
@@ -176,7 +171,8 @@ func decode(dec *json.Decoder) ([]strategy.Node, error) {
 		if err := check(n); err != nil {
 			return nil, err
 		}
-		if nodes = append(nodes, n); len(nodes) > maxNodes {
+		nodes = append(nodes, n)
+		if len(nodes) > maxNodes {
 			return nil, fmt.Errorf("more than %d nodes", maxNodes)
 		}
 	}
@@ -300,4 +296,19 @@ func (f *File) Run(ctx context.Context, out chan<- strategy.Set) error {
 	}
 	file := textfile.File{Path: f.Path, Max: maxBytes}
 	return poll("file "+f.Path, cmp.Or(f.Interval, time.Second), file.Read).Run(ctx, out)
+}
+
+// appendWords adds the words of a line to nodes. A word without an @ belongs to the address of the last node, unless it starts
+// a line that is not an address field.
+func appendWords(nodes []strategy.Node, words []string, isAddressField bool) []strategy.Node {
+	for i, word := range words {
+		followsName := i > 0 || isAddressField
+		if !followsName || strings.Contains(word, "@") {
+			nodes = append(nodes, strategy.Node{Name: word})
+			continue
+		}
+		last := &nodes[len(nodes)-1]
+		last.Address = strings.TrimSpace(last.Address + " " + word)
+	}
+	return nodes
 }

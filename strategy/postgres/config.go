@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"cmp"
+	"crypto/tls"
 	"errors"
 	"io/fs"
 	"maps"
@@ -59,8 +60,16 @@ func (s *Strategy) Warnings() []error {
 	if !hasCA || err != nil {
 		return nil
 	}
-	if t := cfg.TLSConfig; t != nil && (!t.InsecureSkipVerify || t.VerifyPeerCertificate != nil) {
+	if verifiesServer(cfg.TLSConfig) {
 		return nil
 	}
 	return []error{fieldError("SSLRootCert", "has no effect, because the server's certificate is not verified: set ssl to true")}
+}
+
+// verifiesServer reports whether a connection checks the server's certificate, with or without its host name.
+func verifiesServer(config *tls.Config) bool {
+	if config == nil {
+		return false
+	}
+	return !config.InsecureSkipVerify || config.VerifyPeerCertificate != nil
 }

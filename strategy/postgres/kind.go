@@ -41,7 +41,9 @@ func (o *options) Make(env strategy.Env) (strategy.Strategy, error) {
 	s.URL = either("url", s.URL, o.URLFile)
 	s.Password = either("password", s.Password, o.PasswordFile)
 	s.Channel = either("channel_name", s.Channel, o.ChannelFile)
-	s.Interval, s.Silent, s.Logger = time.Duration(o.Interval), env.Silent, env.Logger
+	s.Interval = time.Duration(o.Interval)
+	s.Silent = env.Silent
+	s.Logger = env.Logger
 	return s, errors.Join(errs...)
 }
 

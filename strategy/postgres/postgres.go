@@ -164,13 +164,7 @@ func (s *Strategy) channel(local strategy.Local) (string, error) {
 		if err != nil {
 			return "", fmt.Errorf("channel_name is not set, so the cookie is needed: %w", err)
 		}
-		cleaned := []byte(cookie)
-		for i, c := range cleaned {
-			if !('a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9') {
-				cleaned[i] = '_'
-			}
-		}
-		name = string(cleaned)
+		name = channelOfCookie(cookie)
 	}
 	if len(name) > maxChannel {
 		s.logger().Warn("the name of the PostgreSQL channel is longer than 63 bytes, so Elixir nodes can't listen on it",
@@ -178,4 +172,17 @@ func (s *Strategy) channel(local strategy.Local) (string, error) {
 		name = strings.ToValidUTF8(name[:maxChannel], "") // truncate at a character boundary, as PostgreSQL does
 	}
 	return name, nil
+}
+
+// channelOfCookie replaces every byte of a cookie that is not an ASCII letter or digit with an underscore.
+func channelOfCookie(cookie string) string {
+	name := []byte(cookie)
+	for i, c := range name {
+		switch {
+		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9':
+		default:
+			name[i] = '_'
+		}
+	}
+	return string(name)
 }

@@ -185,7 +185,10 @@ func (r *run) warnIgnored(reason string) {
 }
 
 func (r *run) send(ctx context.Context) error {
-	r.changed, r.answered = false, r.answered || r.failure == nil
+	r.changed = false
+	if r.failure == nil {
+		r.answered = true
+	}
 	nodes := r.nodes.List(func(struct{}) string { return "notification from PostgreSQL" })
 	return strategy.Send(ctx, r.out, strategy.Set{Nodes: nodes, Partial: r.failure})
 }

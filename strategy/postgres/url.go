@@ -50,17 +50,15 @@ var urlParts = lazy.Regexp(`(?s)^(?i:ecto|postg|psql|pg)[+\w]*://(?:([^/?]*)@)?(
 // the query's parameters as name=value.
 func splitURL(address string) (base string, query []string, err error) {
 	m := urlParts().FindStringSubmatch(address)
-	switch {
-	case m == nil && (strings.HasPrefix(address, "$") || input.Template(address) != ""):
-		return "", nil, fieldError("URL", "contains a variable, which gonode does not expand: "+
-			`pass the value with -O "TOPOLOGY.url=$DATABASE_URL", or put it in a file and set url_file`)
-	case m == nil:
+	if m == nil {
+		if strings.HasPrefix(address, "$") || input.Template(address) != "" {
+			return "", nil, fieldError("URL", "contains a variable, which gonode does not expand: "+
+				`pass the value with -O "TOPOLOGY.url=$DATABASE_URL", or put it in a file and set url_file`)
+		}
 		return "", nil, fieldError("URL", "want a URL that begins with postgres://, postgresql:// or ecto://")
 	}
 	user, hosts, path, parameters := m[1], m[2], m[3], m[4]
-	// An unescaped / or ? in the password would cause part of the password to be parsed as the host or database name,
-	// which appear in error messages.
-	if strings.Contains(path, "@") || strings.Contains(parameters, "@") && (path == "" || user == "") {
+	if mayHaveUnescapedPassword(user, path, parameters) {
 		return "", nil, fieldError("URL", "is ambiguous: except as separators, write @ as %%40, / as %%2F and ? as %%3F")
 	}
 	base = hosts + escapeLiterals(path)
@@ -70,12 +68,23 @@ func splitURL(address string) (base string, query []string, err error) {
 	return base, libpqParameters(parameters), nil
 }
 
+// mayHaveUnescapedPassword reports whether a password with a / or ? may have been cut short. Its parts would then be parsed as
+// the host or database name, which appear in error messages.
+func mayHaveUnescapedPassword(user, path, parameters string) bool {
+	if strings.Contains(path, "@") {
+		return true
+	}
+	isComplete := user != "" && path != ""
+	return !isComplete && strings.Contains(parameters, "@")
+}
+
 // libpqParameters splits a query into its parameters, and translates Postgrex's connection options to those of libpq.
 func libpqParameters(query string) []string {
 	var all, socket []string
 	for parameter := range strings.SplitSeq(query, "&") {
 		name, value, _ := strings.Cut(parameter, "=")
-		name, value = escapeLiterals(name), escapeLiterals(value)
+		name = escapeLiterals(name)
+		value = escapeLiterals(value)
 		switch name {
 		case "":
 		case "ssl": // inserted first, so that an explicit sslmode overrides it
