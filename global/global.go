@@ -137,7 +137,10 @@ func (r *registration) keep() {
 	defer r.box.Close()
 	for {
 		m, err := r.box.Receive(context.Background())
-		if down, ok := m.Body.(node.Down); err != nil || ok && down.Process == r.pid {
+		if err != nil {
+			return
+		}
+		if down, ok := m.Body.(node.Down); ok && down.Process == r.pid {
 			return
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), callTimeout)

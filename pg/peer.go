@@ -152,7 +152,8 @@ func (s *Scope) handlePeer(scope gen.PID, m etf.Tuple) {
 	known := p != nil && p.scope == scope
 	switch {
 	case m[0] == gen.Atom("discover"): // since OTP 29, the message also has a version
-		if p = s.addPeer(scope); p == nil {
+		p = s.addPeer(scope)
+		if p == nil {
 			return
 		}
 		if !known {
@@ -160,7 +161,8 @@ func (s *Scope) handlePeer(scope gen.PID, m etf.Tuple) {
 		}
 		s.sendMembers(p) // must follow the discover message; see Scope.discover
 	case m[0] == gen.Atom("sync") && len(m) == 3:
-		if p = s.addPeer(scope); p != nil {
+		p = s.addPeer(scope)
+		if p != nil {
 			s.replace(p, m[2])
 			if !p.synced { // the peer won't ask for our members, because it already knows this scope
 				s.sendMembers(p)

@@ -93,13 +93,28 @@ func (p *Presence) call(ctx context.Context, function string, result any, args .
 // ETS table or process.
 func notRunning(err error) bool {
 	e, ok := errors.AsType[*node.Exception](err)
-	switch {
-	case !ok:
+	if !ok {
 		return false
-	case e.Class == "exit":
-		reason, ok := e.Reason.(etf.Tuple) // GenServer.call exits with {noproc, Call}
-		return e.Reason == gen.Atom("noproc") || ok && len(reason) == 2 && reason[0] == gen.Atom("noproc")
-	case e.Class != "error" || e.Reason != gen.Atom("badarg") || len(e.Stack) == 0:
+	}
+	switch e.Class {
+	case "exit":
+		return isNoproc(e.Reason)
+	case "error":
+		return isMissingTable(e)
+	}
+	return false
+}
+
+func isNoproc(reason any) bool {
+	if t, ok := reason.(etf.Tuple); ok && len(t) == 2 { // GenServer.call exits with {noproc, Call}
+		reason = t[0]
+	}
+	return reason == gen.Atom("noproc")
+}
+
+// isMissingTable reports whether an error is the badarg that module ets raises for a table that doesn't exist.
+func isMissingTable(e *node.Exception) bool {
+	if e.Reason != gen.Atom("badarg") || len(e.Stack) == 0 {
 		return false
 	}
 	top, _ := e.Stack[0].(etf.Tuple)

@@ -160,12 +160,19 @@ func (ps *PubSub) everywhere() (workers []gen.PID) {
 func (ps *PubSub) groups() (groups []gen.Atom) {
 	for _, group := range ps.app.scope.Groups() {
 		name, _ := group.(gen.Atom)
-		rest, ok := strings.CutPrefix(string(name), ps.adapter)
-		number, numbered := strings.CutPrefix(rest, "_")
-		if ok && (rest == "" || numbered && number != "" && strings.Trim(number, "0123456789") == "") {
+		if ps.isAdapterGroup(string(name)) {
 			groups = append(groups, name)
 		}
 	}
 	slices.SortFunc(groups, func(a, b gen.Atom) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) })
 	return groups
+}
+
+// isAdapterGroup reports whether name is the adapter's name, with or without the number of a pool member.
+func (ps *PubSub) isAdapterGroup(name string) bool {
+	if name == ps.adapter {
+		return true
+	}
+	number, ok := strings.CutPrefix(name, ps.adapter+"_")
+	return ok && number != "" && strings.Trim(number, "0123456789") == ""
 }

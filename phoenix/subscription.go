@@ -153,11 +153,19 @@ func (s *Subscription) push(m Message) {
 	}
 	s.queue = append(s.queue, m)
 	s.size += m.body.Size()
-	for len(s.queue) > maxQueue || len(s.queue) > 1 && s.size > maxQueueSize {
+	for s.isOverfull() {
 		s.shift()
 		s.dropped++
 	}
 	s.wake()
+}
+
+// isOverfull reports whether the queue exceeds a limit. A single message may have any size.
+func (s *Subscription) isOverfull() bool {
+	if len(s.queue) <= 1 {
+		return false
+	}
+	return len(s.queue) > maxQueue || s.size > maxQueueSize
 }
 
 // The methods below are called with the lock held.

@@ -79,11 +79,15 @@ var Name = Checked(Clean, func(s string) error {
 // Path parses a path. A leading "~" stands for the user's home directory.
 func Path(s string) (string, error) {
 	s = strip(s)
-	if s != "~" && (s == "" || s[0] != '~' || !os.IsPathSeparator(s[1])) {
+	rest, hasTilde := strings.CutPrefix(s, "~")
+	if !hasTilde {
+		return s, nil
+	}
+	if rest != "" && !os.IsPathSeparator(rest[0]) { // such as ~name
 		return s, nil
 	}
 	home, err := os.UserHomeDir()
-	return filepath.Join(home, s[1:]), err
+	return filepath.Join(home, rest), err
 }
 
 // scheme matches a listen address in URL form, as other programs write it: tcp://0.0.0.0:9140.
@@ -155,7 +159,8 @@ var Size = Want("a number of bytes below 1 GB, such as 65536, 64KiB or 1MiB", fu
 	s = strings.TrimSuffix(s, "B")
 	for i, unit := range []string{"Ki", "Mi", "Gi"} {
 		if number, ok := strings.CutSuffix(s, unit); ok {
-			s, shift = number, 10*(i+1)
+			s = number
+			shift = 10 * (i + 1)
 		}
 	}
 	n, err := Int(1, 1_000_000_000>>shift)(s)

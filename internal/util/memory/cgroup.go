@@ -51,11 +51,12 @@ func mounts(mountInfo string, isV2 bool) []mount {
 	var found []mount
 	for line := range strings.Lines(mountInfo) {
 		before, after, _ := strings.Cut(line, " - ")
-		place, system := strings.Fields(before), strings.Fields(after) // system holds the file system type, source and options
+		place := strings.Fields(before)
+		system := strings.Fields(after) // the file system type, source and options
 		if len(place) < 5 || len(system) < 2 {
 			continue
 		}
-		if isV2 && system[0] == "cgroup2" || !isV2 && system[0] == "cgroup" && hasMemory(system[len(system)-1]) {
+		if controlsMemory(system[0], system[len(system)-1], isV2) {
 			found = append(found, mount{dir: unescape(place[4]), root: unescape(place[3])})
 		}
 	}
@@ -94,4 +95,12 @@ func parseLimit(text string) int64 {
 		return math.MaxInt64
 	}
 	return n
+}
+
+// controlsMemory reports whether a mounted file system is the cgroup hierarchy with the memory controller.
+func controlsMemory(fileSystem, options string, isV2 bool) bool {
+	if isV2 {
+		return fileSystem == "cgroup2"
+	}
+	return fileSystem == "cgroup" && hasMemory(options)
 }

@@ -11,7 +11,8 @@ import (
 // Limit returns the number of bytes that the program may use: the limit of its container or GOMEMLIMIT, whichever is
 // lower. It returns math.MaxInt64 if there is none.
 func Limit() int64 {
-	container, heap := containerLimit(), debug.SetMemoryLimit(-1)
+	container := containerLimit()
+	heap := debug.SetMemoryLimit(-1)
 	if heap == heapPart(container) { // LimitHeap set this limit, not the user
 		return container
 	}

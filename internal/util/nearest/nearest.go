@@ -18,7 +18,8 @@ func Word(word string, known []string) string {
 	if plain == "" || len(word) > maxLength {
 		return ""
 	}
-	best, limit := "", 2+len(plain)/4 // longer words may have more mistakes
+	best := ""
+	limit := 2 + len(plain)/4 // longer words may have more mistakes
 	for _, k := range known {
 		if d := distance(plain, simplify(k)); d < limit {
 			best, limit = k, d
@@ -29,7 +30,10 @@ func Word(word string, known []string) string {
 	}
 	at := slices.IndexFunc(known, func(k string) bool {
 		k = simplify(k)
-		return strings.Contains(k, plain) || len(k) > 2 && strings.Contains(plain, k)
+		if strings.Contains(k, plain) {
+			return true
+		}
+		return len(k) > 2 && strings.Contains(plain, k)
 	})
 	if at < 0 {
 		return ""
@@ -57,7 +61,8 @@ func IsMisspelling(a, b string) bool {
 		return false
 	}
 	var bufA, bufB [maxLength]byte
-	x, y := letters(bufA[:0], a), letters(bufB[:0], b)
+	x := letters(bufA[:0], a)
+	y := letters(bufB[:0], b)
 	isShort := min(len(x), len(y)) < 4
 	for len(x) > 0 && len(y) > 0 && x[0] == y[0] {
 		x = x[1:]
@@ -116,7 +121,8 @@ func distance(a, b string) int {
 				cost = 0
 			}
 			row[j+1] = min(last[j]+cost, last[j+1]+1, row[j]+1)
-			if i > 0 && j > 0 && a[i] == b[j-1] && a[i-1] == b[j] {
+			hasPrevious := i > 0 && j > 0
+			if hasPrevious && a[i] == b[j-1] && a[i-1] == b[j] { // two letters are swapped
 				row[j+1] = min(row[j+1], before[j-1]+1)
 			}
 		}

@@ -31,7 +31,8 @@ func RedialWith(dial DialFunc) DialFunc {
 		}
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		first, returned := make(chan result), make(chan struct{})
+		first := make(chan result)
+		returned := make(chan struct{})
 		defer close(returned)
 		attempt := func() { // exits when ctx is done, at the latest
 			conn, err := dial(ctx, network, address)
@@ -61,8 +62,11 @@ func RedialWith(dial DialFunc) DialFunc {
 // same deadline as ctx, and on a busy host it may time out first.
 func expired(ctx context.Context, err error) error {
 	op, ok := errors.AsType[*net.OpError](err)
+	if !ok || !op.Timeout() {
+		return err
+	}
 	deadline, limited := ctx.Deadline()
-	if !ok || !op.Timeout() || !limited || time.Now().Before(deadline) {
+	if !limited || time.Now().Before(deadline) {
 		return err
 	}
 	<-ctx.Done()

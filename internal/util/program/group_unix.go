@@ -54,7 +54,8 @@ func reapOrphans(ended <-chan os.Signal) {
 		for _, path := range paths {
 			name := filepath.Base(path)
 			s := stat(name)
-			isChild := s.group == own.group || s.group == name && s.session == own.session
+			leadsGroupInSession := s.group == name && s.session == own.session
+			isChild := s.group == own.group || leadsGroupInSession
 			if s.state == "Z" && s.parent == strconv.Itoa(os.Getpid()) && !isChild {
 				pid, _ := strconv.Atoi(name) // only digits
 				_, _ = syscall.Wait4(pid, nil, syscall.WNOHANG, nil)

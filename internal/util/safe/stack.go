@@ -98,7 +98,10 @@ const (
 func place(function string, modules []string) int {
 	within := func(module string) bool {
 		rest, ok := strings.CutPrefix(function, module)
-		return ok && module != "" && rest != "" && (rest[0] == '/' || rest[0] == '.')
+		if !ok || module == "" {
+			return false
+		}
+		return strings.HasPrefix(rest, "/") || strings.HasPrefix(rest, ".")
 	}
 	ours, _, _ := strings.Cut(here, "/internal/")
 	first, _, hasSlash := strings.Cut(function, "/")
@@ -184,7 +187,8 @@ func parse(trace string) Stack {
 	var s Stack
 	lines := strings.Split(trace, "\n")
 	for i := 1; i+1 < len(lines); i += 2 {
-		call, place := lines[i], strings.TrimSpace(lines[i+1])
+		call := lines[i]
+		place := strings.TrimSpace(lines[i+1])
 		if strings.HasPrefix(call, here+".") || strings.HasPrefix(call, "created by ") {
 			break
 		}
@@ -207,7 +211,8 @@ func Inside(functions ...any) bool {
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(2, pcs)])
 	for more := true; more; {
 		var frame runtime.Frame
-		if frame, more = frames.Next(); slices.Contains(names, frame.Function) {
+		frame, more = frames.Next()
+		if slices.Contains(names, frame.Function) {
 			return true
 		}
 	}

@@ -18,8 +18,11 @@ func Is(err error, targets ...error) bool { return is(runtime.GOOS, err, targets
 func is(goos string, err error, targets []error) bool {
 	matches := func(code syscall.Errno) bool { return errors.Is(err, code) }
 	return slices.ContainsFunc(targets, func(target error) bool {
+		if errors.Is(err, target) {
+			return true
+		}
 		code, isCode := target.(syscall.Errno)
-		return errors.Is(err, target) || goos == "windows" && isCode && slices.ContainsFunc(windowsCodes[code], matches)
+		return goos == "windows" && isCode && slices.ContainsFunc(windowsCodes[code], matches)
 	})
 }
 
