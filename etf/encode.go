@@ -47,13 +47,17 @@ type Encoder struct {
 	PeerIDs IDRange
 	// ForJSON indicates that the receiver converts the values to JSON, as Phoenix does when it sends them to browsers.
 	// Fields with the tag json:"-" are omitted, and a json.RawMessage is encoded as the value that it contains. If a
-	// type has a MarshalJSON method, the fields that the method leaves out are omitted, and the values that it masks or
-	// obfuscates are replaced by its output. A number or time that the method merely writes in another format, such as
-	// the name of an enum, is encoded as usual. So is a field that the method renames or moves.
+	// type has a MarshalJSON method, encode the result of json.Marshal as a json.RawMessage. Only that and the tags
+	// keep a secret.
+	//
+	// As a convenience, a value of such a type is compared with its JSON. Fields that the method seems to leave out
+	// are omitted, and values that it masks are replaced by its output. Fields that it renames, moves or reformats are
+	// encoded as usual. Inside a collection, an interface or a partly hidden struct that was moved, a renamed field is
+	// kept only if the JSON contains its value, and a renamed boolean never is.
 	ForJSON bool
 	// Dropped, if not nil, receives the fields that ForJSON omits from a value of type t because it can't tell whether
-	// the type's MarshalJSON method shows them. That happens if the JSON depends on a field but doesn't contain its value,
-	// or if the method can't be tried on a modified copy, as with a struct with a lock or the result of MarshalETF.
+	// the type's MarshalJSON method shows them. That happens if the JSON depends on a field whose value isn't recognized
+	// in it, or if the method can't be tried on a modified copy, as with a struct with a lock or the result of MarshalETF.
 	Dropped func(t reflect.Type, fields []string)
 	// SpliceFrom is the size in bytes at or above which a string is not copied to the output. Such strings are added
 	// to Spliced instead, and the caller must insert them. If zero, all strings are copied.
