@@ -8,6 +8,7 @@ on:
 
 permissions:
   contents: write
+  packages: write # for GitHub's own container registry
 
 jobs:
   release:
@@ -32,18 +33,29 @@ jobs:
             exit 1
           fi
 
-      # The manifests name the image that `make address` was given.
+      - name: Publish the files
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          [[ $GITHUB_REF_NAME == *-* ]] && prerelease=true || prerelease=false
+          gh release create "$GITHUB_REF_NAME" --verify-tag --prerelease="$prerelease" \
+            --notes "See [the changelog]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md)." \
+            bin/release/gonode_* bin/release/checksums.txt ||
+            gh release view "$GITHUB_REF_NAME" # it exists if the job runs again because the next step has failed
+
+      # The manifests name the image that `make address` was given. This step comes last, so that the files are published even
+      # if the registry refuses the image. Without secrets, it logs in with the token of this job, which GitHub's registry accepts.
       - name: Push the images
         env:
-          REGISTRY_USER: ${{ secrets.REGISTRY_USER }}
-          REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD }}
+          REGISTRY_USER: ${{ secrets.REGISTRY_USER || github.actor }}
+          REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD || github.token }}
         run: |
           image=$(sed -n 's/^ *image: //p' deploy/kubernetes/deployment.yaml)
           if ! [[ $image =~ ^([^/]*[.:][^/]*)/ ]]; then
             echo "::notice::$image doesn't start with the host of a registry, so the images are published only as archives."
             exit 0
           fi
-          docker login "${BASH_REMATCH[1]}" --username "${REGISTRY_USER:?add this secret}" --password-stdin <<< "$REGISTRY_PASSWORD"
+          docker login "${BASH_REMATCH[1]}" --username "$REGISTRY_USER" --password-stdin <<< "$REGISTRY_PASSWORD"
           platforms=()
           for file in bin/release/gonode_*_image_*.tar.gz; do
             name=$image-$(basename "${file##*_}" .tar.gz)
@@ -54,12 +66,3 @@ jobs:
           done
           docker manifest create "$image" "${platforms[@]}"
           docker manifest push "$image"
-
-      - name: Publish the files
-        env:
-          GH_TOKEN: ${{ github.token }}
-        run: |
-          [[ $GITHUB_REF_NAME == *-* ]] && prerelease=true || prerelease=false
-          gh release create "$GITHUB_REF_NAME" --verify-tag --prerelease="$prerelease" \
-            --notes "See [the changelog]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md)." \
-            bin/release/gonode_* bin/release/checksums.txt

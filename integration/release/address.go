@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,9 @@ func (r *release) addressCheckout(ctx context.Context) error {
 	if err := module.CheckPath(r.module); err != nil {
 		return err
 	}
+	if err := checkImage(r.image); err != nil {
+		return err
+	}
 	if err := r.rewriteCheckout(ctx); err != nil {
 		return err
 	}
@@ -29,26 +33,23 @@ func (r *release) addressCheckout(ctx context.Context) error {
 
 // tagCheckout writes r.version into the checkout in the working directory, commits the result to main, and tags it.
 func (r *release) tagCheckout(ctx context.Context) error {
-	if r.module = currentAddress(); r.module == "" {
+	r.module = currentAddress()
+	if r.module == "" {
 		return errors.New("the module has no address yet; run: make address MODULE=git.example.org/acme/gonode")
 	}
 	if r.version == "" {
 		return errors.New("missing version; run: make tag VERSION=v0.1.0")
 	}
+	image, err := currentImage(".")
+	if err != nil {
+		return err
+	}
+	r.image = image
 	if err := r.check(); err != nil {
 		return err
 	}
-	switch branch, err := r.output(ctx, ".", "git", "branch", "--show-current"); {
-	case err != nil:
+	if err := r.checkRepository(ctx); err != nil {
 		return err
-	case branch != "main\n":
-		return errors.New("a version must be tagged on the branch main; run: git switch main")
-	}
-	switch tag, err := r.output(ctx, ".", "git", "tag", "--list", r.version); {
-	case err != nil:
-		return err
-	case tag != "":
-		return fmt.Errorf("the tag %s exists already", r.version)
 	}
 	if err := r.rewriteCheckout(ctx); err != nil {
 		return err
@@ -62,6 +63,26 @@ func (r *release) tagCheckout(ctx context.Context) error {
 	}
 	fmt.Fprintf(r.stderr, "Review the last commit. To publish it, run: git push --atomic origin main %s\n", r.version)
 	return nil
+}
+
+// checkRepository returns an error unless git can commit and tag r.version on the branch main.
+func (r *release) checkRepository(ctx context.Context) error {
+	branch, err := r.output(ctx, ".", "git", "branch", "--show-current")
+	if err != nil {
+		return err
+	}
+	if branch != "main\n" {
+		return errors.New("a version must be tagged on the branch main; run: git switch main")
+	}
+	tag, err := r.output(ctx, ".", "git", "tag", "--list", r.version)
+	if err != nil {
+		return err
+	}
+	if tag != "" {
+		return fmt.Errorf("the tag %s exists already", r.version)
+	}
+	_, err = r.output(ctx, ".", "git", "var", "GIT_COMMITTER_IDENT") // git explains how to set a name and an address
+	return err
 }
 
 // currentAddress returns the module path of the checkout in the working directory, or "" if that isn't a public address.
@@ -103,7 +124,11 @@ func (r *release) setAddress(ctx context.Context, tree, proxy string) error {
 	if err != nil {
 		return err
 	}
-	w := rewriter{old: modfile.ModulePath(mod), module: r.module, image: r.image, version: r.version}
+	image, err := currentImage(tree)
+	if err != nil {
+		return err
+	}
+	w := rewriter{old: modfile.ModulePath(mod), module: r.module, image: cmp.Or(r.image, image), version: r.version}
 	if err := w.rewrite(tree, strings.Split(strings.TrimSuffix(files, "\x00"), "\x00")); err != nil {
 		return err
 	}

@@ -122,13 +122,16 @@ const changelog = `- semver: %s-1
   changes: [{note: "New release. CHANGELOG.md of its source has the changes."}]
 `
 
-// check returns an error unless the module path and the version are valid for a published module.
+// check returns an error unless the module path, the version and the image are valid for a published module.
 func (r *release) check() error {
 	switch {
 	case r.version == "" || r.module == "":
 		return fmt.Errorf("missing version or module; run: make release VERSION=v0.1.0 MODULE=git.example.org/acme/gonode")
 	case semver.Canonical(r.version) != r.version:
 		return fmt.Errorf("invalid version %q: want one like v0.1.0 or v0.1.0-rc.1", r.version)
+	}
+	if err := checkImage(r.image); err != nil {
+		return err
 	}
 	return module.Check(r.module, r.version) // for example, v2.0.0 needs a path that ends in /v2
 }

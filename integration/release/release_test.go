@@ -56,7 +56,7 @@ func newSite(t *testing.T) *site {
 	require.Contains(t, calls, "docker login registry.example.org ")
 	require.Contains(t, calls, "docker push "+image+":0.1.0-amd64\n")
 	require.Contains(t, calls, "docker manifest push "+image+":0.1.0\n")
-	require.Contains(t, calls, "gh release create v0.1.0 ")
+	require.True(t, strings.HasPrefix(calls, "gh release create v0.1.0 "), "the files must not depend on the registry:\n%s", calls)
 	return o.newUser(t)
 }
 

@@ -21,7 +21,7 @@ const placeholder = "HOST/OWNER/gonode"
 type rewriter struct {
 	old     string // the tree's current module path
 	module  string
-	image   string // for the Kubernetes manifests; if empty, they stay as they are
+	image   string // for the Kubernetes manifests and the manual; if empty, they stay as they are
 	version string // empty unless this is a release
 
 	// inGo and inText match the start of an import path in Go source and in other files. The first submatch is the text
@@ -66,13 +66,13 @@ func (w rewriter) rewrite(dir string, files []string) error {
 // file returns the new content of a file.
 func (w rewriter) file(name, text string) (string, error) {
 	if showsManualPages(name) {
-		text = manualPage.ReplaceAllString(text, strings.TrimSuffix(repositoryURL(w.module), ".git")+"/blob/main/${1}")
+		text = manualPage.ReplaceAllString(text, w.website()+"/blob/main/${1}")
 	}
 	switch ext := path.Ext(name); {
 	case ext == ".go":
 		return w.goFile(name, text)
 	case name == "CHANGELOG.md" && w.version != "":
-		return strings.Replace(w.addresses(text), "\n## Unreleased\n", "\n## "+w.version+"\n", 1), nil
+		return w.changelog(w.addresses(text)), nil
 	case ext == ".md":
 		return w.manual(w.addresses(forPublished(text))), nil
 	case name == "mix.exs" && w.version != "":
@@ -113,6 +113,10 @@ func (w rewriter) goFile(name, text string) (string, error) {
 var (
 	unpublishedNote = regexp.MustCompile(`(?s)<!-- unpublished -->\n.*?<!-- end -->\n\n`)
 	replaceCommand  = regexp.MustCompile(`go mod edit (?:-replace=\S+ )*-replace=gonode=` + placeholder)
+	untilRelease    = regexp.MustCompile(`(?s)<!-- until the first release -->\n.*?<!-- then\n(.*?)-->\n`)
+	releasePage     = regexp.MustCompile(`(\[the release page\]\()[^)]+`)
+	usedImage       = regexp.MustCompile(`[\w./:-]+:(?:latest|\d+\.\d+\.\d+\S*)( run --name | /gonode )`)
+	versionHeading  = regexp.MustCompile(`(?m)^## (.*)\n`)
 	noVersionYet    = regexp.MustCompile(`(?m)^- \*\*No version has been published yet.*\n|No (?:version has|packages have) been published yet[^.]*\.\s`)
 	packageVersion  = regexp.MustCompile(`\b(gonode[_:])\d+\.\d+\.\d+(-[\dA-Za-z.-]+)?`)
 	mixVersion      = regexp.MustCompile(`(\bversion:? ")[^"]+`)
@@ -145,15 +149,34 @@ func (w rewriter) manual(text string) string {
 	if w.image != "" {
 		text = kustomizeImage.ReplaceAllString(text, "${1}"+w.image+",")
 	}
+	text = releasePage.ReplaceAllString(text, "${1}"+w.website()+"/releases")
 	if w.version == "" {
 		return text
 	}
+	text = untilRelease.ReplaceAllString(text, "${1}")
+	text = usedImage.ReplaceAllString(text, cmp.Or(w.image, localImage)+":"+strings.TrimPrefix(w.version, "v")+"${1}")
 	query := regexp.MustCompile(`(` + regexp.QuoteMeta(w.module) + `(?:/cmd/gonode)?@)(?:main|v\d[\w.-]*\w)`)
 	text = query.ReplaceAllString(text, "${1}"+w.version)
 	text = mixDependency.ReplaceAllString(text, `${1}, tag: "`+w.version+`"}`)
 	text = noVersionYet.ReplaceAllString(text, "")
 	return packageVersion.ReplaceAllString(text, "${1}"+strings.TrimPrefix(w.version, "v"))
 }
+
+// changelog makes the version the first heading of the changelog, to which the notes of a release link.
+func (w rewriter) changelog(text string) string {
+	heading := "## " + w.version + "\n"
+	first := versionHeading.FindStringSubmatch(text)
+	switch {
+	case first == nil:
+		return text + "\n" + heading
+	case first[1] == "Unreleased", first[1] == w.version:
+		return strings.Replace(text, first[0], heading, 1)
+	}
+	return strings.Replace(text, first[0], heading+"\nNo changes are listed since "+first[1]+".\n\n"+first[0], 1)
+}
+
+// website returns the URL of the repository's web pages.
+func (w rewriter) website() string { return strings.TrimSuffix(repositoryURL(w.module), ".git") }
 
 // repositoryURL returns the URL from which git clones a module.
 func repositoryURL(modulePath string) string {

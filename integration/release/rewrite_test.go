@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -91,7 +92,10 @@ func TestRewriteDoesNotDependOnPreviousVersion(t *testing.T) {
 	want := rewritten(t, unaddressed, branch, version("v0.2.0"))
 	require.Equal(t, "image: images.example:5000/gonode:0.2.0\n", want["deploy/pod.yaml"])
 	for _, previous := range []string{"v0.1.0", "v0.2.0-rc.1", "v0.2.0-pre-2", "v0.2.0"} {
-		want["CHANGELOG.md"] = "# Changelog\n\n## " + previous + "\n" // the changelog keeps its history
+		want["CHANGELOG.md"] = "# Changelog\n\n## v0.2.0\n"
+		if previous != "v0.2.0" { // the changelog keeps its history
+			want["CHANGELOG.md"] += "\nNo changes are listed since " + previous + ".\n\n## " + previous + "\n"
+		}
 		require.Equal(t, want, rewritten(t, unaddressed, branch, version(previous), version("v0.2.0")), previous)
 	}
 }
@@ -102,5 +106,28 @@ func TestRewriteDoesNotDependOnPreviousModulePath(t *testing.T) {
 		again := direct
 		again.old = toBranch.module
 		require.Equal(t, rewritten(t, unaddressed, direct), rewritten(t, unaddressed, toBranch, again))
+	}
+}
+
+func TestManualLeadsToWhatWasReleased(t *testing.T) {
+	pages := map[string]string{}
+	names, err := filepath.Glob("../../docs/*.md")
+	require.NoError(t, err)
+	for _, name := range append(names, "../../README.md") {
+		text, err := os.ReadFile(name)
+		require.NoError(t, err)
+		pages[strings.TrimPrefix(name, "../../")] = string(text)
+	}
+	first := rewriter{old: "gonode", module: "a.example/acme/gonode.git", image: "images.example:5000/gonode", version: "v0.1.0-rc.1"}
+	moved := rewriter{old: first.module, module: "b.example/gonode.git", image: "images.example/nodes", version: "v0.1.0"}
+	after := rewritten(t, pages, first, moved)
+
+	require.Contains(t, after["README.md"], "(https://b.example/gonode/releases)")
+	require.Contains(t, after["docs/deployment.md"], "(https://b.example/gonode/releases)")
+	require.Contains(t, after["docs/deployment.md"], " images.example/nodes:0.1.0 run ")
+	require.Contains(t, after["docs/inspecting.md"], "COPY --from=images.example/nodes:0.1.0 /gonode ")
+	for name, text := range after {
+		require.NotContains(t, text, "make image", name)
+		require.NotContains(t, text, "<!-- then", name)
 	}
 }
