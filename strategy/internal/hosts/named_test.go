@@ -44,15 +44,12 @@ func (n *network) Names(_ context.Context, host string) (nodes []epmd.Node, err 
 	return nodes, nil
 }
 
-// polled waits for a minute, and returns the hosts that were queried in that time.
+// polled returns the hosts that were queried since the last call.
 func (n *network) polled() []string {
 	synctest.Wait()
 	n.mu.Lock()
-	clear(n.asked)
-	n.mu.Unlock()
-	time.Sleep(time.Minute)
-	n.mu.Lock()
 	defer n.mu.Unlock()
+	defer clear(n.asked)
 	return slices.Sorted(maps.Keys(n.asked))
 }
 
@@ -141,10 +138,14 @@ func TestNamedTracksChangesToHostsAndNodes(t *testing.T) {
 
 		found <- strategy.Set{Nodes: []strategy.Node{one}}
 		r.Until("a@one c@one")
+		epmds.polled()
+		time.Sleep(time.Minute)
 		require.Equal(t, []string{"one"}, epmds.polled(), "a host that is gone is no longer polled")
 
 		found <- strategy.Set{}
 		r.Until("")
+		epmds.polled()
+		time.Sleep(time.Minute)
 		require.Empty(t, epmds.polled())
 	})
 }
@@ -188,7 +189,7 @@ func TestNamedWarnsAboutHostsBeyondLimit(t *testing.T) {
 	})
 }
 
-// If the wrapped strategy fails, Run returns its error and stops polling.
+// If the wrapped strategy fails, Run returns its error and stops polling. synctest fails the test if a goroutine is left.
 func TestNamedStopsPollingWhenFindEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		failed := errors.New("no API server")
@@ -198,7 +199,6 @@ func TestNamedStopsPollingWhenFindEnds(t *testing.T) {
 		}
 		epmds := &network{names: map[string]string{"one": "a"}}
 		named := &Named{Find: find, Interval: time.Second, Client: epmds}
-		require.Equal(t, failed, named.Run(t.Context(), make(chan strategy.Set, 10)))
-		require.Empty(t, epmds.polled())
+		require.Equal(t, failed, named.Run(context.Background(), make(chan strategy.Set, 10)))
 	})
 }
