@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/integration/harness"
+	"gonode/integration/needs"
 	"gonode/internal/otp/evaluate"
 )
 
@@ -78,4 +79,14 @@ func embeddedPrograms(t *testing.T) map[string]string {
 	})
 	require.NoError(t, err)
 	return programs
+}
+
+// An exit reason may be any term. This one has no atom that could be shown.
+func TestCrashLoopWithTextAsReasonIsReported(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		harness.Eval(t, c.Beam("shop"), "ok", `Start = fun() -> {ok, spawn_link(fun() -> timer:sleep(100), exit(<<"s3cret">>) end)} end,
+			gonode_crashes:run(#{intensity => 1000, period => 5}, [#{id => importer, start => {erlang, apply, [Start, []]}}])`)
+		require.Equal(t, "The last exit reason was _.", requireFinding(c, "shop", "importer on shop has restarted ").Why)
+	})
 }
