@@ -201,7 +201,7 @@ type Config struct {
 	Middleware []Middleware
 
 	// NilAsUndefined encodes Go's nil as the atom undefined, following the Erlang convention, instead of as
-	// Elixir's nil.
+	// Elixir's nil. Errors about the arguments of calls then show terms in Erlang's syntax.
 	NilAsUndefined bool
 
 	// Flags are the distribution flags offered to peers. If zero, all implemented flags are offered. Hidden clears
