@@ -380,8 +380,13 @@ func (info *structInfo) appendMap(e *Encoder, dst []byte, v reflect.Value, depth
 	}
 	for i := range info.fields {
 		f := &info.fields[i]
-		field, isSent := f.valueToSend(e, v)
-		if !isSent {
+		field, err := v.FieldByIndexErr(f.index)
+		switch {
+		case err != nil: // the field is inside a nil embedded pointer
+			continue
+		case e.ForJSON && f.isHiddenInJSON():
+			continue
+		case f.omitEmpty && isEmpty(field), f.omitZero && isZero(field):
 			continue
 		}
 		dst = info.startPair(dst)
@@ -430,19 +435,8 @@ func (info *structInfo) startPair(dst []byte) []byte {
 	return dst
 }
 
-// valueToSend returns field f of the struct v, and reports whether it belongs in the struct's map.
-func (f *fieldInfo) valueToSend(e *Encoder, v reflect.Value) (reflect.Value, bool) {
-	field, err := v.FieldByIndexErr(f.index)
-	switch {
-	case err != nil: // the field is inside a nil embedded pointer
-		return field, false
-	case e.ForJSON && f.notInJSON, e.ForJSON && f.isShadowed:
-		return field, false
-	case f.omitEmpty && isEmpty(field), f.omitZero && isZero(field):
-		return field, false
-	}
-	return field, true
-}
+// isHiddenInJSON reports whether encoding/json leaves out the field.
+func (f *fieldInfo) isHiddenInJSON() bool { return f.notInJSON || f.isShadowed }
 
 // appendRest appends the pairs in the field tagged "rest", and returns their number.
 func (info *structInfo) appendRest(e *Encoder, dst []byte, v reflect.Value, depth int) ([]byte, int, error) {
