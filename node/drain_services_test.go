@@ -219,55 +219,55 @@ func TestDrainDoesNotWaitForAbandonedCall(t *testing.T) {
 	}
 }
 
-// inParallel calls f in count goroutines, after some work, and waits for them.
-func inParallel(count int, f func()) {
-	var workers sync.WaitGroup
-	for range count {
-		workers.Go(func() {
-			time.Sleep(3 * recordTime)
-			f()
-		})
+// withBuffer is like withAudited, but also starts the service "buffer", whose functions request 8 records in different ways.
+func withBuffer(t *testing.T, test func(*testing.T, *auditedNode)) {
+	inParallel := func(count int, f func()) {
+		var workers sync.WaitGroup
+		for range count {
+			workers.Go(func() {
+				time.Sleep(3 * recordTime)
+				f()
+			})
+		}
+		workers.Wait()
 	}
-	workers.Wait()
-}
-
-// serveBuffer starts the service "buffer", whose functions request 8 records in different ways.
-func (a *auditedNode) serveBuffer(t *testing.T) {
-	cast := func(service, function gen.Atom) func() {
-		return func() { assert.NoError(t, a.cast(service, function)) }
-	}
-	record := cast("audit", "record")
-	require.NoError(t, node.ServeMethods(a.Node, "buffer", node.Methods{
-		"flush":     func() { inParallel(8, record) },
-		"to_itself": func() { inParallel(8, cast("buffer", "write")) },
-		"in_stages": func() { inParallel(4, cast("stage", "flush")) },
-		"write":     func() { time.Sleep(recordTime); record() },
-		"behind_backlog": func() {
-			for range 4 {
-				record()
-			}
-			inParallel(4, record)
-		},
-		"from_queue": func() {
-			for range 4 {
-				cast("buffer", "split")()
-			}
-		},
-		"split": func() {
-			time.Sleep(recordTime)
-			cast("buffer", "write")()
-			cast("buffer", "write")()
-		},
-	}))
-	require.NoError(t, node.ServeMethods(a.Node, "stage", node.Methods{"flush": func() { inParallel(2, record) }}))
+	withAudited(t, "methods", time.Minute, func(t *testing.T, a *auditedNode) {
+		cast := func(service, function gen.Atom) func() {
+			return func() { assert.NoError(t, a.cast(service, function)) }
+		}
+		record := cast("audit", "record")
+		require.NoError(t, node.ServeMethods(a.Node, "buffer", node.Methods{
+			"flush":     func() { inParallel(8, record) },
+			"to_itself": func() { inParallel(8, cast("buffer", "write")) },
+			"in_stages": func() { inParallel(4, cast("stage", "flush")) },
+			"write":     func() { time.Sleep(recordTime); record() },
+			"behind_backlog": func() {
+				for range 4 {
+					record()
+				}
+				inParallel(4, record)
+			},
+			"from_queue": func() {
+				for range 4 {
+					cast("buffer", "split")()
+				}
+			},
+			"split": func() {
+				time.Sleep(recordTime)
+				cast("buffer", "write")()
+				cast("buffer", "write")()
+			},
+		}))
+		require.NoError(t, node.ServeMethods(a.Node, "stage", node.Methods{"flush": func() { inParallel(2, record) }}))
+		test(t, a)
+	})
 }
 
 func TestShutdownFinishesCastsFromGoroutinesOfAwaitedWork(t *testing.T) {
 	for _, function := range []gen.Atom{"flush", "to_itself", "in_stages", "behind_backlog", "from_queue"} {
 		for _, when := range []string{"during Drain", "after Drain"} {
 			t.Run(string(function)+"/"+when, func(t *testing.T) {
-				withAudited(t, "methods", time.Minute, func(t *testing.T, a *auditedNode) {
-					a.serveBuffer(t)
+				withBuffer(t, func(t *testing.T, a *auditedNode) {
 					flush := func(a *auditedNode) { assert.NoError(t, a.cast("buffer", function)) }
 					if when == "during Drain" {
 						a.sendAfter(reportTime-recordTime/2, 1, flush)
@@ -286,8 +286,7 @@ func TestShutdownFinishesCastsFromGoroutinesOfAwaitedWork(t *testing.T) {
 }
 
 func TestShutdownFinishesSeveralFlushesThatCastToTheirOwnService(t *testing.T) {
-	withAudited(t, "methods", time.Minute, func(t *testing.T, a *auditedNode) {
-		a.serveBuffer(t)
+	withBuffer(t, func(t *testing.T, a *auditedNode) {
 		require.NoError(t, a.Drain(t.Context()))
 		for range 3 {
 			require.NoError(t, a.cast("buffer", "to_itself"))
@@ -321,8 +320,7 @@ func (a *auditedNode) serveWork(t *testing.T, name string, next func()) {
 }
 
 func TestOverloadedServicesDoNotProlongLaterWork(t *testing.T) {
-	withAudited(t, "methods", time.Minute, func(t *testing.T, a *auditedNode) {
-		a.serveBuffer(t)
+	withBuffer(t, func(t *testing.T, a *auditedNode) {
 		for _, name := range []string{"first", "second"} {
 			a.serveWork(t, name, func() {})
 			a.castEvery(recordTime/2+time.Millisecond, gen.Atom(name))
