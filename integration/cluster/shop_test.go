@@ -70,7 +70,6 @@ func (s *shop) start(name string) {
 // awaitScan waits until the health checks know that a node runs the application, and would notice its shutdown.
 func (s *shop) awaitScan(name string) {
 	operator := s.cluster.Operator(httpSocket(s.cluster, "pager"))
-	s.goNode.Prints("up +" + name + "@")
 	harness.Eventually(s.t, "the health checks have scanned "+name, func() bool {
 		figures := operator.Member(name + "@127.0.0.1").Figures
 		return figures != nil && figures.Version == "shop 1"
