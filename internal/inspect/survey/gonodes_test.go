@@ -179,3 +179,55 @@ func TestOwnShutdownLosesNoMembers(t *testing.T) {
 		require.Empty(t, w.after(time.Minute))
 	})
 }
+
+// The mailboxes that monitor a node's shutdown and the jobs of a node must end with the node.
+func TestNothingRemainsOfNodesThatHaveLeft(t *testing.T) {
+	for how, leave := range map[string]func(*watcher, *node.Node){
+		"stops":       func(w *watcher, n *node.Node) { require.NoError(w.t, n.Shutdown(w.t.Context())) },
+		"disconnects": func(w *watcher, n *node.Node) { n.Disconnect(w.Name()) },
+	} {
+		withWatcher(t, func(t *testing.T, w *watcher) {
+			before := processCount(t, w.Node)
+			n := w.join("api1@127.0.0.1")
+			require.NoError(t, observe.Serve(n, observe.Options{}))
+			w.after(time.Minute)
+			require.Equal(t, before+1, processCount(t, w.Node), "a mailbox monitors the node")
+			require.Contains(t, w.survey.Trends().Nodes, n.Name())
+
+			leave(w, n)
+			w.after(time.Minute)
+			require.Equal(t, before, processCount(t, w.Node), how)
+			require.Equal(t, []string{w.Name()}, w.survey.Members(t.Context()), how)
+			w.after(time.Hour)
+			require.NotContains(t, w.survey.Trends().Nodes, n.Name(), how)
+		})
+	}
+}
+
+func TestMonitorOfShutdownEndsWithItsJob(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		from, shop := nodetest.Start(t), nodetest.Start(t)
+		_, err := shop.Mailbox("kernel_safe_sup")
+		require.NoError(t, err)
+		require.NoError(t, from.Connect(t.Context(), shop.Name()))
+		before := processCount(t, from)
+		s := New(Config{Node: from})
+
+		stop := s.monitorShutdown(t.Context(), shop.Name())
+		require.Equal(t, before+1, processCount(t, from))
+		stop()
+		require.Equal(t, before, processCount(t, from))
+
+		_, err = watchJob().run(t.Context(), s, member{Node: health.Node{Name: shop.Name()}})
+		require.ErrorIs(t, err, node.ErrUndef, "a Go node can't run the program")
+		require.Equal(t, before, processCount(t, from))
+	})
+}
+
+// processCount returns the number of processes and mailboxes of a node, once the bubble is idle.
+func processCount(t *testing.T, n *node.Node) int {
+	synctest.Wait()
+	pids, err := n.Runtime().ProcessList()
+	require.NoError(t, err)
+	return len(pids)
+}
