@@ -41,7 +41,12 @@ func jobs() [jobCount]job {
 	return [...]job{watchJob(), scanJob(), sampleJob(), restartsJob(), ownersJob(), goEndingJob()}
 }
 
-const watchIndex, restartsIndex, jobCount = 0, 3, 6
+// These are positions in the result of jobs.
+const (
+	watchIndex    = 0
+	restartsIndex = 3
+	jobCount      = 6
+)
 
 // jobState is the state of a job on one node.
 type jobState struct {
@@ -54,43 +59,61 @@ type jobState struct {
 func (s *Survey) dispatch(ctx context.Context, n *member) {
 	for i, j := range jobs() {
 		p := &n.jobs[i]
-		if p.running || !j.isForGo && !n.isErlang() {
+		if p.running || !j.appliesTo(n) {
 			continue
 		}
-		interval, needed := j.next(n)
-		if p.failures > 1 && interval != never {
-			interval, needed = retryPause, false
-		}
-		// While no client reads the results, run jobs less often. Leave short intervals alone: they confirm a problem.
-		if interval > symptomInterval && time.Since(s.lastRead) > idleAfter {
-			interval += interval / 3
-		}
-		p.needed = needed
-		if interval == never || time.Since(p.began) < interval || s.singleRun && !needed || ctx.Err() != nil {
+		var interval time.Duration
+		interval, p.needed = s.schedule(j, n, p.failures)
+		if interval == never || time.Since(p.began) < interval || ctx.Err() != nil {
 			continue
 		}
-		p.running, p.began = true, time.Now()
+		if s.singleRun && !p.needed {
+			continue
+		}
+		p.running = true
+		p.began = time.Now()
 		snapshot := *n
-		s.running.Go(func() { // exits when the job finishes or times out, or when ctx is done
-			store, err := func(*member) {}, errSilent
-			if snapshot.silentSince.IsZero() {
-				store, err = j.run(ctx, s, snapshot)
-			}
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			if s.nodes[n.Name] == n && ctx.Err() == nil {
-				n.finish(j, p, store, err)
-				if p.failures == 1 {
-					s.Wake() // pulse now to find out whether the node or the gateway is down
-				}
-				if s.hasNewSymptom(n.Node) {
-					s.Wake() // the cause may be a stuck Go service, which a pulse must find before the symptom is confirmed
-				}
-				s.dispatch(ctx, n)
-				signal(s.updated)
-			}
-		})
+		s.running.Go(func() { s.runJob(ctx, j, p, n, snapshot) }) // exits when the job finishes or times out, or when ctx is done
 	}
+}
+
+func (j job) appliesTo(n *member) bool { return j.isForGo || n.isErlang() }
+
+// schedule is like job.next, but slows down a job that keeps failing, or whose results nobody reads. The caller must hold the
+// lock.
+func (s *Survey) schedule(j job, n *member, failures int) (interval time.Duration, needed bool) {
+	interval, needed = j.next(n)
+	if failures > 1 && interval != never {
+		interval = retryPause
+		needed = false
+	}
+	if interval > symptomInterval && s.isIdle() { // short intervals stay as they are, because they confirm a problem
+		interval += interval / 3
+	}
+	return interval, needed
+}
+
+// runJob runs a job on a snapshot of n, stores the result, and starts the jobs that are then due.
+func (s *Survey) runJob(ctx context.Context, j job, p *jobState, n *member, snapshot member) {
+	var store func(*member)
+	err := errSilent
+	if snapshot.silentSince.IsZero() {
+		store, err = j.run(ctx, s, snapshot)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.nodes[n.Name] != n || ctx.Err() != nil { // the node has left or restarted, or the survey is ending
+		return
+	}
+	n.finish(j, p, store, err)
+	if p.failures == 1 {
+		s.Wake() // pulse now to find out whether the node or the gateway is down
+	}
+	if s.hasNewSymptom(n.Node) {
+		s.Wake() // the cause may be a stuck Go service, which a pulse must find before the symptom is confirmed
+	}
+	s.dispatch(ctx, n)
+	signal(s.updated)
 }
 
 // hasNewSymptom reports whether a node has a symptom that further results must confirm.
@@ -104,12 +127,14 @@ func (s *Survey) hasNewSymptom(n health.Node) bool {
 func (n *member) finish(j job, p *jobState, store func(*member), err error) {
 	p.running = false
 	if err == nil {
-		p.failures, p.succeeded = 0, time.Now()
+		p.failures = 0
+		p.succeeded = time.Now()
 		n.Record(health.Outcome{}, j.queries...)
 		store(n)
 		return
 	}
-	if p.failures++; p.failures > 1 && time.Since(p.succeeded) > staleAfter {
+	p.failures++
+	if p.failures > 1 && time.Since(p.succeeded) > staleAfter {
 		if _, raised := errors.AsType[*node.Exception](err); raised {
 			err = errRaised
 		}

@@ -1,7 +1,6 @@
 package survey
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -48,27 +47,12 @@ func (s *Survey) pulse(ctx context.Context) {
 // queryGateway returns the gateway and its peers. If the gateway fails, another member takes over. The result is nil if
 // no member can be reached.
 func (s *Survey) queryGateway(ctx context.Context) []node.Peer {
-	s.mu.Lock()
-	candidates := []string{s.gateway}
-	for name, n := range s.nodes { // map order is random, so each pulse may pick different fallbacks
-		if name != s.gateway && s.canTakeOver(n) && len(candidates) < maxGateways {
-			candidates = append(candidates, name)
-		}
-	}
-	s.mu.Unlock()
-	for _, name := range candidates {
+	for _, name := range s.gatewayCandidates() {
 		r, ok := s.queryPulse(ctx, name, name)
 		if !ok {
 			continue
 		}
-		s.with(name, func(*member) {
-			if s.gateway != name {
-				s.gateway = name
-				for _, n := range s.nodes {
-					n.jobs[watchIndex].failures = 0 // restart watchJob without a retry delay, so that no shutdown is missed
-				}
-			}
-		})
+		s.with(name, s.makeGateway)
 		peers := []node.Peer{{Name: name}}
 		for i, other := range slices.Concat(r.visible, r.hidden) {
 			if other != s.cfg.Node.Name() {
@@ -78,6 +62,30 @@ func (s *Survey) queryGateway(ctx context.Context) []node.Peer {
 		return peers
 	}
 	return nil
+}
+
+// gatewayCandidates returns the gateway, followed by a few members that could replace it.
+func (s *Survey) gatewayCandidates() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	candidates := []string{s.gateway}
+	for name, n := range s.nodes { // map order is random, so each pulse may pick different fallbacks
+		if name != s.gateway && s.canTakeOver(n) && len(candidates) < maxGateways {
+			candidates = append(candidates, name)
+		}
+	}
+	return candidates
+}
+
+// makeGateway sends further queries through the given member. The caller must hold the lock.
+func (s *Survey) makeGateway(gateway *member) {
+	if s.gateway == gateway.Name {
+		return
+	}
+	s.gateway = gateway.Name
+	for _, n := range s.nodes {
+		n.jobs[watchIndex].failures = 0 // restart watchJob without a retry delay, so that no shutdown is missed
+	}
 }
 
 // canTakeOver reports whether a member can replace the gateway. A Go node can only if we are already connected to it. The
@@ -102,10 +110,10 @@ func (s *Survey) update(peers []node.Peer) (others []string) {
 		}
 		return nil
 	}
-	now := make(map[string]*member, len(peers))
+	current := make(map[string]*member, len(peers))
 	for _, p := range peers {
 		n := s.nodes[p.Name]
-		if n == nil || n.creation != 0 && n.creation != p.Creation {
+		if n == nil || n.isEarlierIncarnationOf(p) {
 			n = &member{Node: health.Node{Name: p.Name}}
 			if !s.lastPulse.IsZero() {
 				n.Since = time.Now()
@@ -114,14 +122,21 @@ func (s *Survey) update(peers []node.Peer) (others []string) {
 		if !p.Since.IsZero() {
 			n.Since = p.Since
 		}
-		n.Hidden, n.creation, now[p.Name] = p.Hidden, p.Creation, n
+		n.Hidden = p.Hidden
+		n.creation = p.Creation
+		current[p.Name] = n
 		if !p.Hidden && p.Name != s.gateway {
 			others = append(others, p.Name)
 		}
 	}
-	s.nodes = now
+	s.nodes = current
 	s.updateMembership()
 	return others
+}
+
+// isEarlierIncarnationOf reports whether the creation of a peer shows that the member has restarted.
+func (n *member) isEarlierIncarnationOf(p node.Peer) bool {
+	return n.creation != 0 && n.creation != p.Creation
 }
 
 // updateMembership passes the visible nodes to s.membership, and records those that have left. The caller must hold the
@@ -154,95 +169,6 @@ func listedNodes(discovery *engine.Engine) map[string]bool {
 	return listed
 }
 
-// queryPulse runs pulseQueries on one node and stores the results. For via, see callerVia. It returns true if the node has
-// listed its peers.
-func (s *Survey) queryPulse(ctx context.Context, name, via string) (pulseResult, bool) {
-	call := s.callerVia(via, name, pulseTime)
-	begin := time.Now()
-	isDue, skipFiles, isErlang := true, false, false
-	s.with(name, func(n *member) {
-		isDue, skipFiles, isErlang = !begin.Before(n.nextPulse), n.FilesBlocked(), n.isErlang()
-	})
-	if !isDue {
-		return pulseResult{}, false
-	}
-	var results []etf.Raw
-	err := call(ctx, "lists", "zipwith3", &results, arguments(name, skipFiles)...)
-	r := read(results, pulseQueries, begin, time.Now())
-	if errors.Is(err, errSilent) && !isErlang {
-		err = s.explainSilence(ctx, name)
-	}
-	// A Go node refuses unknown functions as if it were down while it starts, and all functions while it drains.
-	isRefused := errors.Is(err, gen.ErrNoConnection)
-	var goResult goNode
-	if errors.Is(err, node.ErrUndef) || isRefused && !isErlang {
-		goResult = queryGoNode(ctx, call)
-	}
-	if goResult.scan != nil && via == name { // it is the gateway, or may become it
-		if visible, hidden, err := GoPeers(ctx, s.cfg.Node, name); err == nil {
-			goResult.sees = visible
-			r.hidden = hidden
-		}
-		r.visible = goResult.sees
-	}
-	isDraining := isRefused && !isErlang && goResult.scan == nil && s.isDraining(ctx, name)
-	if ctx.Err() != nil {
-		return r, false
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	n := s.nodes[name]
-	if n == nil || err == nil && n.HasRestarted(r.Pulse) || goResult.pulse != nil && n.HasRestarted(*goResult.pulse) {
-		n = &member{Node: health.Node{Name: name}}
-		s.nodes[name] = n
-	}
-	n.Missing = ""
-	_, unreachable := errors.AsType[*node.ConnectError](err)
-	_, raised := errors.AsType[*node.Exception](err)
-	switch {
-	case err == nil:
-		n.Foreign, n.Opaque, n.Sees, n.silentSince = false, false, r.visible, time.Time{}
-		n.SeenAt = begin
-		n.Pulses = keep(n.Pulses, r.Pulse)
-		n.Record(health.Outcome{}, health.QueryPulse, health.QueryMemory)
-		if r.Memory == 0 {
-			n.Record(health.Outcome{State: health.Skipped, Reason: "the node doesn't count its memory"}, health.QueryMemory)
-		}
-	case unreachable:
-		n.Missing = err.Error()
-	case errors.Is(err, dist.ErrUnsupported):
-		n.Node, n.silentSince = health.Node{Name: name, Since: n.Since, Foreign: true, Opaque: true}, time.Time{}
-	case isDraining:
-		n.Foreign, n.Ending = true, cmp.Or(n.Ending, health.Stopped)
-	case isRefused && goResult.scan == nil: // the node has disconnected, which the next pulse will notice
-	case isRefused, errors.Is(err, node.ErrUndef):
-		n.Foreign, n.Opaque, n.Scan, n.Sees, n.silentSince = true, false, goResult.scan, goResult.sees, time.Time{}
-		n.SeenAt, n.Program, n.sentinel = begin, cmp.Or(goResult.program, n.Program), cmp.Or(goResult.sentinel, n.sentinel)
-		s.dispatch(ctx, n) // start goEndingJob now, because a program may stop a moment after it has joined
-		n.Record(health.Outcome{}, health.QueryPulse)
-		if goResult.pulse != nil {
-			n.Pulses = keep(n.Pulses, *goResult.pulse)
-			n.Record(health.Outcome{}, health.QuerySettings)
-		}
-	case raised:
-		n.Record(health.Outcome{State: health.Failed, Reason: errRaised.Error()}, health.QueryPulse)
-	default:
-		n.recordSilence(begin, r.At)
-	}
-	return r, err == nil || goResult.scan != nil
-}
-
-// recordSilence records that the node didn't respond between begin and end.
-func (n *member) recordSilence(begin, end time.Time) {
-	if n.silentSince.IsZero() {
-		n.silentSince = begin
-	}
-	n.Pulses = keep(n.Pulses, health.Pulse{At: end, Silent: true})
-	if n.IsSilent() { // back off, because unanswered queries pile up in the connection
-		n.nextPulse = end.Add(min(end.Sub(n.silentSince), time.Minute))
-	}
-}
-
 // isErlang reports whether the member is a visible Erlang node that has responded before.
 func (n *member) isErlang() bool { return !n.Hidden && !n.Foreign && n.processes() > 0 }
 
@@ -271,18 +197,27 @@ func (s *Survey) callerVia(gateway, name string, limit time.Duration) evaluate.C
 		}
 		err := s.cfg.Node.RPC(ctx, gateway, "erpc", "call", result,
 			gen.Atom(name), gen.Atom(module), gen.Atom(function), append(etf.List{}, arguments...), limit.Milliseconds()*9/10)
-		if e, raised := errors.AsType[*node.Exception](err); raised {
-			switch reason, _ := e.Reason.(etf.Tuple); {
-			case len(reason) == 3 && reason[1] == gen.Atom("undef"): // {exception, undef, Stack}
-				return node.ErrUndef
-			case len(reason) == 2 && reason[1] == gen.Atom("notsup"): // {erpc, notsup}
-				return dist.ErrUnsupported
-			case len(reason) == 2 && reason[1] == gen.Atom("noconnection"): // {erpc, noconnection}
-				return gen.ErrNoConnection
-			case len(reason) == 2 && reason[0] == gen.Atom("erpc"): // {erpc, timeout}
-				return errSilent
-			}
-		}
+		return relayedError(err)
+	}
+}
+
+// relayedError converts an exception of erpc:call on the gateway to the error that a direct call would have returned.
+func relayedError(err error) error {
+	e, raised := errors.AsType[*node.Exception](err)
+	if !raised {
 		return err
 	}
+	switch reason, _ := e.Reason.(etf.Tuple); {
+	case len(reason) == 3 && reason[1] == gen.Atom("undef"): // {exception, undef, Stack}
+		return node.ErrUndef
+	case len(reason) != 2:
+		return err
+	case reason[1] == gen.Atom("notsup"): // {erpc, notsup}
+		return dist.ErrUnsupported
+	case reason[1] == gen.Atom("noconnection"): // {erpc, noconnection}
+		return gen.ErrNoConnection
+	case reason[0] == gen.Atom("erpc"): // {erpc, timeout}
+		return errSilent
+	}
+	return err
 }

@@ -78,7 +78,9 @@ func arguments(node string, skipFiles bool) []any {
 		case q.function == "memory":
 			q = query{module: "rpc", function: "call", arguments: call}
 		}
-		modules, functions, lists = append(modules, q.module), append(functions, q.function), append(lists, q.arguments)
+		modules = append(modules, q.module)
+		functions = append(functions, q.function)
+		lists = append(lists, q.arguments)
 	}
 	return []any{etf.Export{Module: "erlang", Function: "apply", Arity: 3}, modules, functions, lists}
 }

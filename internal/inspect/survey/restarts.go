@@ -24,7 +24,11 @@ func restartsJob() job {
 			if n.hasNoRestarts() {
 				return never, false
 			}
-			return countTime, !n.hasCounted && (time.Since(n.lastRestart) < countTime || n.jobs[restartsIndex].failures > 0)
+			if n.hasCounted {
+				return countTime, false
+			}
+			// The first assessment waits for a count if restarts are still going on, or if an attempt to count has failed.
+			return countTime, time.Since(n.lastRestart) < countTime || n.jobs[restartsIndex].failures > 0
 		},
 		run: func(ctx context.Context, s *Survey, n member) (func(*member), error) {
 			variables := map[string]any{"Supervisors": n.supervisors, "Limit": countTime.Milliseconds(), "Most": maxCounted, "Enough": maxCounted}

@@ -55,16 +55,14 @@ type scanResult struct {
 }
 
 func (s *scanResult) store(n *member) {
+	n.rescan = false
 	if s.Stopping && n.Scan != nil { // keep the previous scan, because this one would show applications as stopped
-		n.Ending, n.rescan = health.Stopped, false
+		n.Ending = health.Stopped
 		return
 	}
-	n.Scan, n.masters, n.rescan = s.read(), s.Masters, false
+	n.Scan = s.read()
 	n.Scan.At = time.Now()
-	// Replace the list only if the scan found restarts, because a supervisor may forget them while restartsJob is running.
-	if len(s.Restarting) > 0 {
-		n.supervisors = nil
-	}
+	n.masters = s.Masters
 	noProc := health.Outcome{State: health.Skipped, Reason: "that needs the /proc of Linux"}
 	if s.Files.Limit == 0 {
 		n.Record(noProc, health.QueryFiles)
@@ -72,15 +70,29 @@ func (s *scanResult) store(n *member) {
 	if s.Host == "" && len(s.Groups) == 0 {
 		n.Record(noProc, health.QueryContainer)
 	}
-	for _, c := range s.Chains {
-		if parsed, err := x509.ParseCertificate(c.DER); err == nil {
-			n.Scan.Certificates = append(n.Scan.Certificates, health.Certificate{File: c.File, End: parsed.NotAfter})
-		} else {
-			n.Record(health.Outcome{State: health.Partial, Reason: "a certificate in " + c.File + " can't be read"}, health.QueryCertificates)
-		}
-	}
+	s.storeCertificates(n)
 	for query, reason := range s.Failed {
 		n.Record(health.Outcome{State: health.Failed, Reason: reason}, query)
+	}
+	s.storeRestarts(n)
+}
+
+func (s *scanResult) storeCertificates(n *member) {
+	for _, c := range s.Chains {
+		parsed, err := x509.ParseCertificate(c.DER)
+		if err != nil {
+			n.Record(health.Outcome{State: health.Partial, Reason: "a certificate in " + c.File + " can't be read"}, health.QueryCertificates)
+			continue
+		}
+		n.Scan.Certificates = append(n.Scan.Certificates, health.Certificate{File: c.File, End: parsed.NotAfter})
+	}
+}
+
+// storeRestarts records the supervisors that restartsJob should watch.
+func (s *scanResult) storeRestarts(n *member) {
+	// Replace the list only if the scan found restarts, because a supervisor may forget them while restartsJob is running.
+	if len(s.Restarting) > 0 {
+		n.supervisors = nil
 	}
 	for _, supervisor := range s.Restarting {
 		if ago := time.Duration(supervisor.Ago) * time.Second; ago < restartQuietTime {
@@ -100,33 +112,61 @@ func (s *scanResult) read() *health.Scan {
 	total := 1024 * entry(s.Host, "MemTotal:")
 	scan.HostMemory = health.Usage{Used: total - scan.Free, Limit: total}
 	for _, g := range s.Groups {
-		limit, err := strconv.ParseInt(strings.TrimSpace(g.Limit), 10, 64)
-		used, _ := strconv.ParseInt(strings.TrimSpace(g.Used), 10, 64)
-		// The limit may be set on a parent cgroup that the node can't see, as on ECS.
-		if inherited := entry(g.Stat, "hierarchical_memory_limit"); inherited > 0 {
-			limit = min(limit, inherited)
-		}
-		if err != nil || limit > math.MaxInt64/2 { // no limit: "max", or a huge number in cgroup v1
+		memory, isLimited := cgroupMemory(g.Limit, g.Used, g.Stat)
+		if !isLimited {
 			continue
 		}
-		// Caches don't count as used, because Linux reclaims them before it kills a process.
-		for _, cache := range []string{"inactive_file", "active_file", "slab_reclaimable"} {
-			used = max(0, used-max(entry(g.Stat, cache), entry(g.Stat, "total_"+cache)))
-		}
-		if c := scan.Container; c.Limit == 0 || limit-used < c.Limit-c.Used {
-			scan.Container = health.Usage{Used: used, Limit: limit}
-			scan.Free = min(scan.Free, limit-used)
+		if scan.Container.Limit == 0 || free(memory) < free(scan.Container) {
+			scan.Container = memory
+			scan.Free = min(scan.Free, free(memory))
 		}
 	}
 	for _, text := range s.Quotas {
-		var quota, period float64
-		_, err := fmt.Sscan(text, &quota, &period)
-		isLimit := err == nil && quota > 0 && period > 0
-		if isLimit && (scan.CPUs == 0 || quota/period < scan.CPUs) {
-			scan.CPUs = quota / period
+		cpus, isLimited := cpuQuota(text)
+		if !isLimited {
+			continue
+		}
+		if scan.CPUs == 0 || cpus < scan.CPUs {
+			scan.CPUs = cpus
 		}
 	}
 	return &scan
+}
+
+func free(u health.Usage) int64 { return u.Limit - u.Used }
+
+// cgroupMemory parses the contents of a cgroup's memory files.
+func cgroupMemory(limitFile, usedFile, stat string) (memory health.Usage, isLimited bool) {
+	limit, err := strconv.ParseInt(strings.TrimSpace(limitFile), 10, 64)
+	if err != nil { // "max"
+		return memory, false
+	}
+	// The limit may be set on a parent cgroup that the node can't see, as on ECS.
+	if inherited := entry(stat, "hierarchical_memory_limit"); inherited > 0 {
+		limit = min(limit, inherited)
+	}
+	if limit > math.MaxInt64/2 { // cgroup v1 has a huge number instead of "max"
+		return memory, false
+	}
+	used, _ := strconv.ParseInt(strings.TrimSpace(usedFile), 10, 64)
+	// Caches don't count as used, because Linux reclaims them before it kills a process.
+	for _, cache := range []string{"inactive_file", "active_file", "slab_reclaimable"} {
+		size := max(entry(stat, cache), entry(stat, "total_"+cache))
+		used = max(0, used-size)
+	}
+	return health.Usage{Used: used, Limit: limit}, true
+}
+
+// cpuQuota parses a cgroup's CPU quota and period, and returns them as a number of CPUs.
+func cpuQuota(text string) (cpus float64, isLimited bool) {
+	var quota, period float64
+	if _, err := fmt.Sscan(text, &quota, &period); err != nil {
+		return 0, false
+	}
+	if quota > 0 && period > 0 {
+		return quota / period, true
+	}
+	return 0, false
 }
 
 // entry returns the number that follows word at the start of a line, or 0.

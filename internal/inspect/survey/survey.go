@@ -185,7 +185,7 @@ func (s *Survey) interval() time.Duration {
 	switch {
 	case s.gaps.IsConfirming(time.Now()):
 		return confirmInterval // often enough to tell one lasting gap from several short ones
-	case time.Since(s.lastRead) > idleAfter:
+	case s.isIdle():
 		return idleInterval
 	}
 	return pulseInterval
@@ -224,14 +224,33 @@ func (s *Survey) dispatchAll(ctx context.Context) (isSettled bool) {
 	isSettled = !s.lastPulse.IsZero()
 	for _, n := range s.nodes {
 		s.dispatch(ctx, n)
-		switch {
-		case n.Hidden || n.Missing != "" || n.Foreign && len(n.Pulses) == 0 || n.Outcomes[health.QueryPulse].State == health.Failed || n.IsSilent():
-		case len(n.Pulses) < health.Confirmations, n.MayGrow() && len(n.Pulses) < maxSamples,
-			slices.ContainsFunc(n.jobs[:], func(p jobState) bool { return p.needed }):
+		if n.canBeAssessed() && n.needsMoreResults() {
 			isSettled = false
 		}
 	}
 	return isSettled
+}
+
+// canBeAssessed reports whether further queries could show more about the node's health.
+func (n *member) canBeAssessed() bool {
+	switch {
+	case n.Hidden, n.Missing != "", n.IsSilent():
+		return false
+	case n.Foreign && len(n.Pulses) == 0: // it reports no statistics
+		return false
+	}
+	return n.Outcomes[health.QueryPulse].State != health.Failed
+}
+
+// needsMoreResults reports whether the first assessment of the node's health is incomplete.
+func (n *member) needsMoreResults() bool {
+	if len(n.Pulses) < health.Confirmations {
+		return true
+	}
+	if n.MayGrow() && len(n.Pulses) < maxSamples {
+		return true
+	}
+	return slices.ContainsFunc(n.jobs[:], func(p jobState) bool { return p.needed })
 }
 
 // signal sends on c without blocking.
@@ -261,19 +280,16 @@ func keep[T any](results []T, latest T) []T {
 // Wake requests a pulse without delay, because something has changed.
 func (s *Survey) Wake() { signal(s.wake) }
 
-func (s *Survey) idle() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return time.Since(s.lastRead) > idleAfter
-}
+// isIdle reports whether no client is reading the results. The caller must hold the lock.
+func (s *Survey) isIdle() bool { return time.Since(s.lastRead) > idleAfter }
 
 // Watched records that a client has read the results. Queries run less often while no client is reading them.
 func (s *Survey) Watched() {
-	if s.idle() {
-		defer s.Wake()
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.isIdle() {
+		s.Wake()
+	}
 	s.lastRead = time.Now()
 }
 
@@ -286,7 +302,8 @@ func (s *Survey) Cluster() (health.Cluster, []health.Change, time.Time) {
 	c := health.Cluster{Gone: s.membership.Gone(now), Crashes: s.membership.Crashes(now), Gaps: s.gaps.Gaps()}
 	for _, name := range slices.Sorted(maps.Keys(s.nodes)) {
 		n := s.nodes[name].Node
-		n.Temporary, n.ErrorRate = s.membership.IsTemporary(name), s.cfg.ErrorRate
+		n.Temporary = s.membership.IsTemporary(name)
+		n.ErrorRate = s.cfg.ErrorRate
 		c.Nodes = append(c.Nodes, n)
 	}
 	return c, s.journal.Changes(), s.lastPulse

@@ -90,48 +90,86 @@ func watchJob() job {
 			}
 			return 0, len(n.Errors) == 0
 		},
-		run: func(ctx context.Context, s *Survey, n member) (func(*member), error) {
-			window, windows, isFirst := ErrorPeriod, quietWindows, len(n.Errors) == 0
-			if isFirst {
-				window, windows = s.firstWindow(ctx), 1
-			} else if n.LogsErrors() || n.Scan == nil || n.rescan || n.jobs[watchIndex].failures > 0 {
-				// Return after a single window if errors are being logged, a scan is pending, or this job is failing.
-				windows = 1
-			} else if s.cfg.Seed == "" {
-				windows *= 6 // without a gateway, a long run is safe: the program exits when our connection closes
-			}
-			if s.cfg.Seed == "" {
-				defer s.monitorShutdown(ctx, n.Name)()
-			}
-			var found struct {
-				health.Errors
-				Outcome health.Ending
-				Skipped string
-			}
-			begin := time.Now()
-			err := s.evaluate(ctx, n.Name, window*time.Duration(windows), program("watch"), map[string]any{
-				"Trace": !s.cfg.NoTrace, "Window": window.Milliseconds(), "Windows": windows, "Most": health.MaxErrors, "Masters": n.masters,
-				"IsUrgent": isFirst, "Rest": program("errors"),
-			}, &found)
-			return func(n *member) {
-				switch found.Outcome {
-				case health.Stopped, health.GaveUp:
-					n.Ending = found.Outcome
-				case "changed":
-					n.masters, n.rescan = nil, true
-				default:
-					n.Ending, found.At = "", time.Now()
-					for i := range min(windows, int(found.At.Sub(begin)/window)) - 1 { // record the earlier windows, which had no errors
-						n.Errors = keep(n.Errors, health.Errors{At: begin.Add(window * time.Duration(i+1)), Milliseconds: window.Milliseconds()})
-					}
-					n.Errors = keep(n.Errors, found.Errors)
-				}
-				if found.Skipped != "" {
-					n.Record(health.Outcome{State: health.Skipped, Reason: found.Skipped}, health.QueryErrors)
-				}
-			}, err
-		},
+		run: watch,
 	}
+}
+
+// watch runs watch.erl once.
+func watch(ctx context.Context, s *Survey, n member) (store func(*member), err error) {
+	isFirst := len(n.Errors) == 0
+	found := watchResult{window: ErrorPeriod, windows: s.windowsFor(&n)}
+	if isFirst {
+		found.window = s.firstWindow(ctx)
+		found.windows = 1
+	}
+	if s.cfg.Seed == "" {
+		stop := s.monitorShutdown(ctx, n.Name)
+		defer stop()
+	}
+	variables := map[string]any{
+		"Trace":    !s.cfg.NoTrace,
+		"Window":   found.window.Milliseconds(),
+		"Windows":  found.windows,
+		"Most":     health.MaxErrors,
+		"Masters":  n.masters,
+		"IsUrgent": isFirst,
+		"Rest":     program("errors"),
+	}
+	found.begin = time.Now()
+	err = s.evaluate(ctx, n.Name, found.window*time.Duration(found.windows), program("watch"), variables, &found.reply)
+	return found.store, err
+}
+
+// windowsFor returns after how many windows without errors watch.erl should return.
+func (s *Survey) windowsFor(n *member) int {
+	isScanPending := n.Scan == nil || n.rescan
+	switch {
+	case n.LogsErrors(), isScanPending, n.jobs[watchIndex].failures > 0:
+		return 1
+	case s.cfg.Seed == "":
+		return 6 * quietWindows // without a gateway, a long run is safe: the program exits when our connection closes
+	}
+	return quietWindows
+}
+
+// watchResult describes one run of watch.erl.
+type watchResult struct {
+	begin   time.Time
+	window  time.Duration
+	windows int // the most that the run may have taken
+	reply   struct {
+		health.Errors // of the last window
+		Outcome       health.Ending
+		Skipped       string
+	}
+}
+
+func (r *watchResult) store(n *member) {
+	switch r.reply.Outcome {
+	case health.Stopped, health.GaveUp:
+		n.Ending = r.reply.Outcome
+	case "changed":
+		n.masters = nil
+		n.rescan = true
+	default:
+		n.Ending = ""
+		r.storeErrors(n)
+	}
+	if r.reply.Skipped != "" {
+		n.Record(health.Outcome{State: health.Skipped, Reason: r.reply.Skipped}, health.QueryErrors)
+	}
+}
+
+// storeErrors records each window of the run. Only the last one can have had errors.
+func (r *watchResult) storeErrors(n *member) {
+	last := r.reply.Errors
+	last.At = time.Now()
+	windows := min(r.windows, int(last.At.Sub(r.begin)/r.window))
+	for i := 1; i < windows; i++ {
+		end := r.begin.Add(r.window * time.Duration(i))
+		n.Errors = keep(n.Errors, health.Errors{At: end, Milliseconds: r.window.Milliseconds()})
+	}
+	n.Errors = keep(n.Errors, last)
 }
 
 // firstWindow returns the length of the first window in which errors are counted. Run starts with a short window to show a

@@ -85,13 +85,15 @@ func (s *Survey) cachedInside(ctx context.Context, name string, age time.Duratio
 			n.top = &topRequest{begin: time.Now(), done: make(chan struct{})}
 			isNew = true
 		}
-		q, isErlang = n.top, !n.Foreign
+		q = n.top
+		isErlang = !n.Foreign
 	})
 	if q == nil {
 		return health.Inside{}, err
 	}
 	if isNew {
-		if q.found, q.err = s.queryInside(ctx, name, isErlang); q.err == nil {
+		q.found, q.err = s.queryInside(ctx, name, isErlang)
+		if q.err == nil {
 			s.with(name, func(n *member) { n.Inside = &q.found })
 		}
 		close(q.done)
