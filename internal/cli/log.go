@@ -37,7 +37,7 @@ func (a *App) NewLogger(level, format string) (*slog.Logger, *slog.LevelVar) {
 	a.Log.Format = format
 	v := new(slog.LevelVar)
 	v.Set(LogLevel(level))
-	return slog.New(editor{newLogHandler(&a.Log, format, v, a.hasColors(a.Stderr)), a.addHint}), v
+	return slog.New(hintHandler{newLogHandler(&a.Log, format, v, a.hasColors(a.Stderr)), a}), v
 }
 
 // ErrorLogger returns a logger that writes only errors.
@@ -60,23 +60,23 @@ func newLogHandler(w io.Writer, format string, level slog.Leveler, color bool) s
 	return slog.NewTextHandler(w, opts)
 }
 
-// editor is a handler that changes or drops records before it passes them on.
-type editor struct {
+// hintHandler applies App.withHint to records before it passes them on.
+type hintHandler struct {
 	slog.Handler
-	edit func(*slog.Record) (keep bool)
+	app *App
 }
 
-func (e editor) Handle(ctx context.Context, r slog.Record) error {
-	if !e.edit(&r) {
-		return nil
-	}
-	return e.Handler.Handle(ctx, r)
+func (h hintHandler) Handle(ctx context.Context, r slog.Record) error {
+	return h.Handler.Handle(ctx, h.app.withHint(r))
 }
 
-func (e editor) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return editor{e.Handler.WithAttrs(attrs), e.edit}
+func (h hintHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return hintHandler{h.Handler.WithAttrs(attrs), h.app}
 }
-func (e editor) WithGroup(name string) slog.Handler { return editor{e.Handler.WithGroup(name), e.edit} }
+
+func (h hintHandler) WithGroup(name string) slog.Handler {
+	return hintHandler{h.Handler.WithGroup(name), h.app}
+}
 
 // maxLogQueue limits the size of a LogQueue in bytes. An empty queue accepts a line of any size.
 const maxLogQueue = 1 << 20

@@ -118,9 +118,9 @@ func showsFlag(cmd *cobra.Command, name string) bool {
 	return f != nil && !f.Hidden
 }
 
-// addHint rewrites a log record about a failure the way Report does: the "reason" attribute keeps the cause,
+// withHint rewrites a log record about a failure the way Report does: the "reason" attribute keeps the cause,
 // and the remedy moves to a "hint" attribute.
-func (a *App) addHint(r *slog.Record) (keep bool) {
+func (a *App) withHint(r slog.Record) slog.Record {
 	edited := slog.NewRecord(r.Time, r.Level, r.Message, r.PC)
 	hint := ""
 	r.Attrs(func(attr slog.Attr) bool {
@@ -135,11 +135,11 @@ func (a *App) addHint(r *slog.Record) (keep bool) {
 		edited.AddAttrs(attr)
 		return true
 	})
-	if hint != "" {
-		edited.AddAttrs(slog.String("hint", hint))
-		*r = edited
+	if hint == "" {
+		return r
 	}
-	return true
+	edited.AddAttrs(slog.String("hint", hint))
+	return edited
 }
 
 // erlangFlags maps the flags of erl and iex to ours.
