@@ -54,7 +54,7 @@ var convertsText = lazy.Regexp(`^&?(?:(?:String|Atom|Integer|List)\.)?to_(?:exis
 
 // function evaluates a function call. The result is Unknown for functions that it doesn't know.
 func (p *program) function(name string, args []Value) Value {
-	a, b, c := argument(args, 0), argument(args, 1), argument(args, 2)
+	a, b, c := firstThree(args)
 	switch name {
 	case "config", "Config.config", "Application.put_env":
 		settings := b
@@ -79,12 +79,12 @@ func (p *program) function(name string, args []Value) Value {
 	return p.result(name, args)
 }
 
-// argument returns args[i], or nil if there is no such argument.
-func argument(args []Value, i int) Value {
-	if i < len(args) {
-		return args[i]
-	}
-	return Value{Kind: Atom, Text: "nil"}
+// firstThree returns the first three arguments. Those that are missing are nil.
+func firstThree(args []Value) (a, b, c Value) {
+	missing := Value{Kind: Atom, Text: "nil"}
+	all := [...]Value{missing, missing, missing}
+	copy(all[:], args)
+	return all[0], all[1], all[2]
 }
 
 // alias binds the short names of one module, or of a list of modules.
@@ -103,7 +103,7 @@ func lastPart(name string) string { return name[strings.LastIndex(name, ".")+1:]
 
 // result evaluates a function that neither defines a topology nor builds its options.
 func (p *program) result(name string, args []Value) Value {
-	a, b := argument(args, 0), argument(args, 1)
+	a, b, _ := firstThree(args)
 	switch name {
 	case "if", "unless":
 		yes, _ := b.Get("do")
