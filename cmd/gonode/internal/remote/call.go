@@ -2,7 +2,7 @@ package remote
 
 import (
 	"context"
-	_ "embed" // for call.erl
+	"embed"
 	"errors"
 
 	"ergo.services/ergo/gen"
@@ -13,7 +13,7 @@ import (
 )
 
 //go:embed call.erl
-var callProgram []byte
+var programs embed.FS
 
 // CallAndSettle is like Call, but it also waits for the function's log messages, and gives any processes that the
 // function leaves running a new group leader. See Settle.
@@ -25,7 +25,7 @@ func (t Target) CallAndSettle(ctx context.Context, module, function string, args
 		"Module": gen.Atom(module), "Function": gen.Atom(function), "Arguments": append(etf.List{}, args...),
 	}
 	var answer any
-	err := evaluate.Run(ctx, ask, callProgram, variables, &answer)
+	err := evaluate.Program{Files: programs, Name: "call.erl"}.Run(ctx, ask, variables, &answer)
 	if errors.Is(err, node.ErrUndef) { // not an Erlang node
 		return t.Call(ctx, module, function, args...)
 	}
