@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -78,6 +79,17 @@ func (s *shop) awaitScan(name string) {
 		"lists:any(fun(P) -> is_pid(P) andalso node(P) =/= node() end, element(2, process_info(whereis(kernel_safe_sup), monitored_by)))")
 }
 
+// scaleUp adds shop3. It lists the node only when it runs, because a slow start would be reported.
+func (s *shop) scaleUp() {
+	s.start("shop3")
+	s.list("shop1", "shop2", "shop3")
+	harness.Eventually(s.t, "discovery lists shop3", func() bool {
+		member := s.cluster.Operator(httpSocket(s.cluster, "pager")).Member("shop3@127.0.0.1")
+		return slices.ContainsFunc(member.Sources, func(source string) bool { return source != "mesh" })
+	})
+	s.awaitScan("shop3")
+}
+
 func (s *shop) stop(name string) { require.NoError(s.t, s.nodes[name].Leave(harness.Context(s.t))) }
 
 // pages waits for a problem and its alert, calls repair, and checks that both end and that there were no others.
@@ -105,18 +117,14 @@ func (s *shop) releaseCannotBoot() {
 }
 
 func (s *shop) killAfterScaleUp() {
-	s.list("shop1", "shop2", "shop3")
-	s.start("shop3")
-	s.awaitScan("shop3")
+	s.scaleUp()
 	s.nodes["shop1"].Kill()
 	s.pagesForMissing("shop1", func() { s.start("shop1") })
 }
 
 // rollback removes a new node that has crashed, and doesn't replace it.
 func (s *shop) rollback() {
-	s.list("shop1", "shop2", "shop3")
-	s.start("shop3")
-	s.awaitScan("shop3")
+	s.scaleUp()
 	s.nodes["shop3"].Kill()
 	s.pagesForMissing("shop3", func() { s.list("shop1", "shop2") })
 }
@@ -131,8 +139,8 @@ func (s *shop) replacementLacksLibrary() {
 	s.nodes["shop1"].Kill()
 	s.list("shop2")
 	s.pagesForMissing("shop1", func() {
-		s.list("shop2", "shop3")
 		s.start("shop3")
+		s.list("shop2", "shop3")
 	})
 }
 
@@ -183,9 +191,7 @@ func (s *shop) visitorsAndDrainingNode() {
 	shell.Halt()
 	s.nodes["backfill"].Halt()
 
-	s.list("shop1", "shop2", "shop3")
-	s.start("shop3")
-	s.awaitScan("shop3")
+	s.scaleUp()
 	s.list("shop2", "shop3")
 	harness.Eval(s.t, s.nodes["shop1"], "true",
 		"erlang:disconnect_node('shop2@127.0.0.1'), timer:sleep(5000), net_kernel:connect_node('shop2@127.0.0.1')")

@@ -57,6 +57,8 @@ type Node struct {
 	Named   bool   `json:"-"` // discovery has listed the node by name, so it isn't a shell
 	Refuses bool   `json:"-"` // the missing node is running, but has another cookie or other TLS settings
 
+	TimedOut bool `json:"-"` // the node has left because its connection timed out, so it may still hang or be cut off
+
 	Temporary bool   `json:"guest,omitempty"`  // the node is a shell or a script
 	Ending    Ending `json:"ending,omitempty"` // empty unless it is shutting down
 

@@ -409,9 +409,11 @@ func (w *world) killDuringJob(*group) {
 func (w *world) hang(g *group) {
 	name := w.anyNode(g)
 	n := w.nodes[name]
-	w.result.limit = w.mode != listsNames && w.now.Sub(n.started()) <= deployTime // it may be a release that is rolled back
-	n.Pulses = append(n.Pulses, Pulse{Silent: true}, Pulse{Silent: true})
-	w.wait(time.Minute)
+	if w.flip() { // with a short tick time, the connection times out before two pulses have failed
+		n.Pulses = append(n.Pulses, Pulse{Silent: true}, Pulse{Silent: true})
+		w.wait(time.Minute)
+	}
+	n.TimedOut = true
 	w.end(name, "")
 	w.outage()
 	w.replace(name, g, w.flip())

@@ -121,11 +121,13 @@ func (m *member) isPresent() bool { return m.left.IsZero() }
 func (m *member) isNewAt(t time.Time) bool { return !m.placed && t.Sub(m.joined) < deployTime }
 
 // hasFailed reports whether a lost node is known to have hung or failed, and wasn't just killed.
-func (m *member) hasFailed() bool { return m.ending == GaveUp || m.node.IsSilent() }
+func (m *member) hasFailed() bool { return m.ending == GaveUp || m.hasHung() }
+
+func (m *member) hasHung() bool { return m.node.TimedOut || m.node.IsSilent() }
 
 // joinedAfterLossOf reports whether m joined after the lost node had left or stopped responding.
 func (m *member) joinedAfterLossOf(lost *member) bool {
-	if last, ok := lost.node.Latest(); ok && lost.node.IsSilent() {
+	if last, ok := lost.node.Latest(); ok && lost.hasHung() {
 		return m.joined.After(last.At)
 	}
 	return !m.joined.Before(lost.left)

@@ -130,6 +130,9 @@ func (r *Membership) isWithdrawn(lost *member, now time.Time) bool {
 	if lost.ending == Stopped {
 		return true
 	}
+	if lost.node.TimedOut { // a rollback would have closed its connection
+		return false
+	}
 	return lost.wasReportedEnough(now) && r.isRunning(lost.application)
 }
 
@@ -157,7 +160,7 @@ func (m *member) makesUpFor(lost *member, now time.Time) bool {
 func (m *member) wasReportedEnough(now time.Time) bool {
 	away := now.Sub(m.left)
 	switch {
-	case !m.node.Named || m.node.IsSilent():
+	case !m.node.Named || m.hasHung():
 		return away >= deployTime
 	case m.wasListed:
 		return away >= rollbackTime

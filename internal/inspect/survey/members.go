@@ -129,6 +129,11 @@ func (s *Survey) update(peers []node.Peer) (others []string) {
 			others = append(others, p.Name)
 		}
 	}
+	for name, n := range s.nodes {
+		if current[name] == nil {
+			n.TimedOut = s.cfg.Node.Past(name).Reason == dist.ReasonTickTimeout
+		}
+	}
 	s.nodes = current
 	s.updateMembership()
 	return others
