@@ -148,7 +148,8 @@ func (r *Rules) tryOnePair(x *groupPair, g, h *group, o *Orders) verdict {
 	if !o.due(x.retry.next) {
 		return blocked
 	}
-	from, to := r.pick(g.members), r.pick(h.members)
+	from := r.pick(g.members)
+	to := r.pick(h.members)
 	if r.random() < 0.5 {
 		from, to = to, from
 	}

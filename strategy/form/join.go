@@ -92,7 +92,8 @@ func (r *Rules) compare(g, h *group, o *Orders) verdict {
 	if shared := g.all.And(h.all).Without(x.harmless); !shared.Empty() {
 		return r.checkNameConflict(x, g, h, shared, o)
 	}
-	g, h = g.without(x.harmless), h.without(x.harmless)
+	g = g.without(x.harmless)
+	h = h.without(x.harmless)
 	result := r.retryAll(g, h, o)
 	if r.anyConnectable(g, h) {
 		if result == blocked {
