@@ -1,0 +1,15 @@
+package list
+
+import (
+	"testing"
+
+	"gonode/strategy/internal/strategytest"
+)
+
+func TestHTTPClosesConnectionWhenItStops(t *testing.T) {
+	server := strategytest.Serve(t, respondWith("a@h\n"))
+	r := strategytest.Run(t, &HTTP{URL: server.URL})
+	r.Until("a@h")
+	r.Stop()
+	server.WaitUntilUnused()
+}
