@@ -3,6 +3,7 @@ package global
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"ergo.services/ergo/gen"
@@ -59,4 +60,33 @@ func TestRegister(t *testing.T) {
 	require.EqualValues(t, b.Name(), pid.Node)
 	_, err = Whereis(ctx, a, "nobody")
 	require.ErrorIs(t, err, gen.ErrProcessUnknown)
+}
+
+// A registration has a process of its own, which must exit if the name is refused or the registered process exits.
+func TestRegistrationLeavesNoProcessBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, peer := nodetest.Pair(t)
+		_, err := peer.Node.Mailbox("global_name_server")
+		require.NoError(t, err)
+		require.NoError(t, peer.Node.Export("global", "register_name_external", func(name string, _ gen.PID) gen.Atom {
+			if name == "taken" {
+				return "no"
+			}
+			return "yes"
+		}))
+		processes := func() []gen.PID {
+			synctest.Wait()
+			pids, err := n.Runtime().ProcessList()
+			require.NoError(t, err)
+			return pids
+		}
+		before := processes()
+
+		box, err := n.Mailbox("")
+		require.NoError(t, err)
+		require.ErrorIs(t, Register(t.Context(), n, "taken", box.PID()), gen.ErrTaken)
+		require.NoError(t, Register(t.Context(), n, "geo", box.PID()))
+		box.Close()
+		require.ElementsMatch(t, before, processes())
+	})
 }

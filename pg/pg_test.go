@@ -296,3 +296,39 @@ func TestPickWaitsForMember(t *testing.T) {
 		require.ErrorIs(t, err, ErrClosed)
 	})
 }
+
+// A scope lives as long as its node, so it must keep nothing for members, watchers and peers that have gone.
+func TestScopeForgetsWhatHasGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, peer := nodetest.Pair(t)
+		s, remote := open(t, n, "pg"), open(t, peer.Node, "pg")
+		leaves, exits, far := process(t, n), process(t, n), process(t, peer.Node)
+		require.NoError(t, s.Join("near", leaves.PID(), exits.PID()))
+		require.NoError(t, remote.Join("far", far.PID()))
+		await(t, s, "far", far)
+		await(t, s, "only watched")
+		s.mu.Lock()
+		monitor := s.members[leaves.PID()].monitor
+		s.mu.Unlock()
+
+		s.Leave("near", leaves.PID())
+		exits.Close()
+		peer.Disconnect()
+		synctest.Wait()
+
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		require.False(t, s.box.Demonitor(monitor), "a process that has left is still monitored")
+		require.Zero(t, len(s.members), "members")
+		require.Zero(t, len(s.peers), "peers")
+		require.Zero(t, len(s.groups), "groups")
+	})
+}
+
+func TestClosedScopeHasNoMembers(t *testing.T) {
+	n := nodetest.Start(t)
+	s := open(t, n, "pg")
+	require.NoError(t, s.Join("team", process(t, n).PID()))
+	s.Close()
+	require.Empty(t, s.Members("team"))
+}

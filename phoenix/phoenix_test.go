@@ -343,3 +343,39 @@ func TestBroadcastUsesDefaultDispatcherOfReceivingNode(t *testing.T) {
 		})
 	}
 }
+
+func TestClosedSubscriptionIsForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ps := open(t, nodetest.Start(t)).PubSub("MyApp.PubSub")
+		ctx, cancel := context.WithCancel(t.Context())
+		canceled, closed := ps.Subscribe(ctx, "canceled"), ps.Subscribe(t.Context(), "closed")
+		require.NoError(t, errors.Join(canceled.Err(), closed.Err()))
+		cancel()
+		closed.Close()
+		synctest.Wait()
+
+		require.False(t, closed.stop(), "the subscription still watches its context")
+		ps.mu.Lock()
+		defer ps.mu.Unlock()
+		require.Zero(t, len(ps.topics), "topics")
+	})
+}
+
+func TestDefaultDispatcherOfExitedWorkerIsForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := startTwo(t)
+		ps := open(t, a).PubSub("MyApp.PubSub")
+		scope, err := pg.Open(b, scopeName)
+		require.NoError(t, err)
+		for range 2 {
+			worker, err := b.Mailbox("")
+			require.NoError(t, err)
+			require.NoError(t, scope.Join(module("MyApp.PubSub.Adapter"), worker.PID()))
+			require.NoError(t, ps.Wait(waiting(t)))
+			require.NoError(t, ps.Broadcast(waiting(t), "room", 1))
+			worker.Close()
+			synctest.Wait()
+		}
+		require.Len(t, ps.defaults, 1)
+	})
+}

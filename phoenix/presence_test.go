@@ -134,3 +134,33 @@ func TestPresenceEntryIsRestoredAfterItsProcessExits(t *testing.T) {
 	require.NoError(t, err)
 	require.IsType(t, node.Exit{}, m.Body)
 }
+
+// Each attempt to add an entry starts a process, which must exit if the attempt fails or the entry is lost.
+func TestEntryThatIsClosedDuringOutageLeavesNothingBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, peer := nodetest.Pair(t)
+		presence := open(t, n).Presence("MyAppWeb.Presence")
+		require.NoError(t, open(t, peer.Node).PubSub("MyApp.PubSub").Subscribe(t.Context(), "room").Err())
+		fake := &fakePresence{node: peer.Node}
+		fake.restart(t)
+		require.NoError(t, peer.Node.Export("Elixir.MyAppWeb.Presence", "track", fake.track))
+		processes := func() []gen.PID {
+			time.Sleep(3 * retryInterval)
+			synctest.Wait()
+			pids, err := n.Runtime().ProcessList()
+			require.NoError(t, err)
+			return pids
+		}
+		before := processes()
+
+		tracked, err := presence.Track(waiting(t), "room", "geo", map[string]int{})
+		require.NoError(t, err)
+		peer.Disconnect()
+		time.Sleep(3 * retryInterval)
+		tracked.Close()
+		synctest.Wait()
+		peer.Reconnect()
+		require.ElementsMatch(t, before, processes())
+		require.Len(t, fake.changed, 1, "the entry was added only once")
+	})
+}
