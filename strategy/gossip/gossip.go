@@ -97,23 +97,15 @@ func (*Strategy) String() string { return "gossip" }
 func (s *Strategy) Check() error {
 	var errs []error
 	add := func(field, format string, args ...any) {
-		errs = append(errs, &strategy.FieldError{Strategy: "gossip", Field: field, Problem: fmt.Sprintf(format, args...)})
+		problem := fmt.Sprintf(format, args...)
+		errs = append(errs, &strategy.FieldError{Strategy: "gossip", Field: field, Problem: problem})
 	}
 	if err := strategy.CheckName(s.Self); err != nil && s.Self != "" {
 		add("Self", "%v", err)
 	}
 	for i, g := range s.Groups {
-		field := fmt.Sprintf("Groups[%d]", i)
-		switch {
-		case !g.Is4():
-			add(field, "%s: want an IPv4 address", g)
-		case s.BroadcastOnly && g.IsMulticast():
-			add(
-				field,
-				"%s is a multicast address: with broadcast_only, want a broadcast address such as 255.255.255.255, or no group", g,
-			)
-		case !s.BroadcastOnly && !g.IsMulticast():
-			add(field, "%s is not a multicast address: want 224.0.0.0 to 239.255.255.255, such as %s", g, LibclusterGroup)
+		if problem := s.groupProblem(g); problem != "" {
+			add(fmt.Sprintf("Groups[%d]", i), "%s", problem)
 		}
 	}
 	if s.Port < 0 || s.Port > 65535 {
@@ -126,6 +118,21 @@ func (s *Strategy) Check() error {
 		add("Interval", "%s: want at least %s", s.Interval, minInterval)
 	}
 	return errors.Join(errs...)
+}
+
+// groupProblem describes why an element of Groups is invalid, or returns "".
+func (s *Strategy) groupProblem(g netip.Addr) string {
+	switch {
+	case !g.Is4():
+		return fmt.Sprintf("%s: want an IPv4 address", g)
+	case s.BroadcastOnly && g.IsMulticast():
+		return fmt.Sprintf("%s is a multicast address: "+
+			"with broadcast_only, want a broadcast address such as 255.255.255.255, or no group", g)
+	case !s.BroadcastOnly && !g.IsMulticast():
+		return fmt.Sprintf("%s is not a multicast address: want 224.0.0.0 to 239.255.255.255, such as %s",
+			g, LibclusterGroup)
+	}
+	return ""
 }
 
 // Settle returns how long to listen in order to receive a heartbeat from every node, assuming that the other
@@ -157,7 +164,10 @@ type Stats struct {
 
 // Stats returns the current counters. It is safe for concurrent use.
 func (s *Strategy) Stats() (stats Stats) {
-	s.count(func(now *Stats) { stats = *now; stats.Dropped = maps.Clone(now.Dropped) })
+	s.count(func(now *Stats) {
+		stats = *now
+		stats.Dropped = maps.Clone(now.Dropped)
+	})
 	return stats
 }
 

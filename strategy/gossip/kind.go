@@ -61,8 +61,8 @@ func (g *group) UnmarshalText(text []byte) (err error) {
 	}
 	if g.Addr, err = netip.ParseAddr(s); err != nil {
 		return fmt.Errorf(
-			"want a multicast address such as %s, or skycluster (%[1]s) or libcluster (%s, since version 3.3)", SkyclusterGroup,
-			LibclusterGroup,
+			"want a multicast address such as %s, or skycluster (%[1]s) or libcluster (%s, since version 3.3)",
+			SkyclusterGroup, LibclusterGroup,
 		)
 	}
 	return nil

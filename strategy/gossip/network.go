@@ -92,7 +92,8 @@ func (n *network) close() {
 // refresh rereads the host's interfaces, joins the multicast groups on new ones, and rebuilds n.destinations.
 func (n *network) refresh() {
 	all, err := interfaces()
-	if n.report("interfaces", err); err != nil {
+	n.report("interfaces", err)
+	if err != nil {
 		return
 	}
 	flag := net.FlagMulticast
@@ -100,28 +101,56 @@ func (n *network) refresh() {
 		flag = net.FlagBroadcast
 	}
 	n.report("missing interfaces", choose(all, n.s.MulticastInterfaces, flag))
-	before := n.destinations
-	n.interfaces, n.destinations = all, nil
-	port := uint16(n.s.port())
-	for _, f := range all {
-		switch {
-		case !f.used || len(f.addrs) == 0:
-		case !n.s.BroadcastOnly:
-			for _, g := range n.s.groups() {
-				d := destination{to: netip.AddrPortFrom(g, port), index: f.Index, name: f.Name}
-				if slices.Contains(before, d) || n.join(f, g) {
-					n.destinations = append(n.destinations, d)
-				}
-			}
-		case len(n.s.Groups) == 0 && f.broadcast.IsValid():
-			n.destinations = append(n.destinations, destination{to: netip.AddrPortFrom(f.broadcast, port)})
-		}
-	}
+	n.interfaces = all
 	if n.s.BroadcastOnly {
-		for _, g := range n.s.Groups {
-			n.destinations = append(n.destinations, destination{to: netip.AddrPortFrom(g, port)})
+		n.destinations = n.broadcastDestinations()
+	} else {
+		n.destinations = n.joinGroups()
+	}
+}
+
+// broadcastDestinations returns the configured addresses or, if there are none, those of the interfaces in use.
+func (n *network) broadcastDestinations() []destination {
+	addrs := n.s.Groups
+	if len(addrs) == 0 {
+		addrs = n.broadcastAddresses()
+	}
+	var destinations []destination
+	for _, addr := range addrs {
+		destinations = append(destinations, destination{to: netip.AddrPortFrom(addr, uint16(n.s.port()))})
+	}
+	return destinations
+}
+
+func (n *network) broadcastAddresses() []netip.Addr {
+	var addrs []netip.Addr
+	for _, f := range n.interfaces {
+		if f.used && f.broadcast.IsValid() {
+			addrs = append(addrs, f.broadcast)
 		}
 	}
+	return addrs
+}
+
+// joinGroups joins each group on the interfaces in use, and returns a destination for each membership, old or new.
+func (n *network) joinGroups() []destination {
+	var joined []destination
+	for _, f := range n.interfaces {
+		if !f.used || len(f.addrs) == 0 {
+			continue
+		}
+		for _, g := range n.s.groups() {
+			d := destination{to: netip.AddrPortFrom(g, uint16(n.s.port())), index: f.Index, name: f.Name}
+			isMember := slices.Contains(n.destinations, d)
+			if !isMember {
+				isMember = n.join(f, g)
+			}
+			if isMember {
+				joined = append(joined, d)
+			}
+		}
+	}
+	return joined
 }
 
 func (n *network) join(f iface, group netip.Addr) bool {
@@ -321,33 +350,48 @@ func (n *network) read() {
 
 // inspect sets p.Interface. It also sets p.Drop if the packet isn't meant for this node or carries this node's own name.
 func (n *network) inspect(p *Packet) {
-	used := len(n.s.MulticastInterfaces) == 0 || p.index == 0
-	// Treat a packet without a source address as local. Linux omits the address if only the loopback interface is up.
-	local := p.From.Addr().IsUnspecified()
-	for _, f := range n.interfaces {
-		if f.Index == p.index {
-			p.Interface = f.Name
-			used = used || f.used
-		}
-		local = local || slices.Contains(f.addrs, p.From.Addr())
+	var arrival iface // the zero value if the interface is unknown
+	if i := slices.IndexFunc(n.interfaces, func(f iface) bool { return f.Index == p.index }); i >= 0 {
+		arrival = n.interfaces[i]
+		p.Interface = arrival.Name
 	}
-	switch {
-	case p.Drop != "":
-	case !used && !local, p.To.IsMulticast() && !slices.Contains(n.s.groups(), p.To):
-		// The socket also receives packets for groups that other programs have joined, on any interface.
-		p.Drop = DropElsewhere
-	case p.Node != n.s.Self:
-	case local:
-		p.Drop = DropOwn
-	default:
-		p.Drop = DropClaimed
-		if n.problems["own name"] == "" { // log only the first such host
-			n.report("own name", fmt.Errorf("%s also uses the name %s: rename one of the nodes", p.From.Addr(), p.Node))
-		}
+	if p.Drop == "" {
+		p.Drop = n.dropReason(p, arrival)
+	}
+	if p.Drop == DropClaimed && n.problems["own name"] == "" { // log only the first such host
+		n.report("own name", fmt.Errorf("%s also uses the name %s: rename one of the nodes", p.From.Addr(), p.Node))
 	}
 	if p.Drop != "" {
 		n.s.countDrop(p.Drop)
 	}
+}
+
+// dropReason returns why this node must ignore a valid packet, or "".
+func (n *network) dropReason(p *Packet, arrival iface) Drop {
+	// The socket also receives packets for groups that other programs have joined, on any interface.
+	if p.To.IsMulticast() && !slices.Contains(n.s.groups(), p.To) {
+		return DropElsewhere
+	}
+	isLocal := n.isLocal(p.From.Addr())
+	canFilter := len(n.s.MulticastInterfaces) > 0 && p.index != 0
+	if canFilter && !arrival.used && !isLocal {
+		return DropElsewhere
+	}
+	if p.Node != n.s.Self {
+		return ""
+	}
+	if isLocal {
+		return DropOwn
+	}
+	return DropClaimed
+}
+
+// isLocal reports whether a packet's source address belongs to this host.
+func (n *network) isLocal(source netip.Addr) bool {
+	if source.IsUnspecified() { // Linux omits the address if only the loopback interface is up
+		return true
+	}
+	return slices.ContainsFunc(n.interfaces, func(f iface) bool { return slices.Contains(f.addrs, source) })
 }
 
 // maxProblems limits the size of network.problems, which would otherwise keep growing as interfaces come and go.
@@ -425,8 +469,8 @@ func listenError(port int, err error) error {
 	e := &NetworkError{Op: fmt.Sprintf("listen on UDP port %d", port), Err: err}
 	switch {
 	case syserr.Is(err, syscall.EADDRINUSE):
-		e.Hint = fmt.Sprintf("another program uses the port and doesn't share it: find it with `ss -ulpn sport = :%d`, "+
-			"or use another port on all nodes", port)
+		e.Hint = fmt.Sprintf("another program uses the port and doesn't share it: "+
+			"find it with `ss -ulpn sport = :%d`, or use another port on all nodes", port)
 	case errors.Is(err, os.ErrPermission):
 		e.Hint = "ports below 1024 need privileges: use another port on all nodes"
 	}
@@ -439,7 +483,8 @@ func joinError(group, name string, err error) error {
 	case syserr.Is(err, syscall.ENODEV, syscall.EADDRNOTAVAIL, syscall.EOPNOTSUPP):
 		e.Hint = "the interface doesn't support multicast: use another one, or " + noMulticastHint
 	case syserr.Is(err, syscall.ENOBUFS, syscall.ENOMEM):
-		e.Hint = "the system's limit on multicast memberships has been reached: set the interfaces to use, or raise net.ipv4.igmp_max_memberships"
+		e.Hint = "the system's limit on multicast memberships has been reached: " +
+			"set the interfaces to use, or raise net.ipv4.igmp_max_memberships"
 	}
 	return e
 }

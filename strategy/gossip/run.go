@@ -58,7 +58,8 @@ func (s *Strategy) Listen(ctx context.Context) iter.Seq2[Packet, error] {
 					yield(Packet{}, n.err)
 					return
 				}
-				if n.inspect(&p); !yield(p, nil) {
+				n.inspect(&p)
+				if !yield(p, nil) {
 					return
 				}
 			case <-ctx.Done():
@@ -97,9 +98,16 @@ type run struct {
 
 func newRun(s *Strategy, l link) *run {
 	now := time.Now()
-	return &run{s: s, log: s.logger(), link: l, codec: newCodec(s.Secret),
+	return &run{
+		s:       s,
+		log:     s.logger(),
+		link:    l,
+		codec:   newCodec(s.Secret),
 		members: members{expire: heard.Lifetime(s.interval()), nodes: make(heard.Table[netip.AddrPort])},
-		started: now, heard: now, dropped: s.Stats().Dropped}
+		started: now,
+		heard:   now,
+		dropped: s.Stats().Dropped,
+	}
 }
 
 // loop returns nil when the packets channel is closed, or the context's cause when ctx is done.
@@ -110,7 +118,8 @@ func (r *run) loop(ctx context.Context, out chan<- strategy.Set, packets <-chan 
 		var to chan<- strategy.Set
 		var set strategy.Set
 		if r.changed {
-			to, set = out, strategy.Set{Nodes: r.members.list(), Partial: r.failure}
+			to = out
+			set = strategy.Set{Nodes: r.members.list(), Partial: r.failure}
 		}
 		select {
 		case p, ok := <-packets:
@@ -124,7 +133,8 @@ func (r *run) loop(ctx context.Context, out chan<- strategy.Set, packets <-chan 
 			// time.
 			heartbeat.Reset(max(time.Millisecond, rand.N(r.s.interval())))
 		case to <- set:
-			r.changed, r.sent = false, true
+			r.changed = false
+			r.sent = true
 		case <-ctx.Done():
 			r.announce(Goodbye)
 			return context.Cause(ctx)
@@ -133,7 +143,8 @@ func (r *run) loop(ctx context.Context, out chan<- strategy.Set, packets <-chan 
 }
 
 func (r *run) handle(p *Packet) {
-	if r.link.inspect(p); p.Drop != "" {
+	r.link.inspect(p)
+	if p.Drop != "" {
 		return
 	}
 	changed, drop := r.members.apply(p)
@@ -141,14 +152,20 @@ func (r *run) handle(p *Packet) {
 	case drop != "":
 		r.s.countDrop(drop)
 	case p.Kind == Heartbeat:
-		if r.alone {
-			r.log.Info("receiving gossip heartbeats again")
-		}
-		r.heard = p.At
-		r.dropped = r.s.Stats().Dropped
-		r.alone, r.hasHeard = false, true
+		r.noteHeartbeat(p.At)
 	}
 	r.update(changed)
+}
+
+// noteHeartbeat records that another node's heartbeat has arrived.
+func (r *run) noteHeartbeat(at time.Time) {
+	if r.alone {
+		r.log.Info("receiving gossip heartbeats again")
+	}
+	r.heard = at
+	r.dropped = r.s.Stats().Dropped
+	r.alone = false
+	r.hasHeard = true
 }
 
 // update refreshes Stats.Nodes and, if changed is true, marks the set as needing to be sent.
@@ -192,34 +209,52 @@ const aloneAfter = 6
 // warnAlone logs that no heartbeats are arriving, with the likely cause. If heartbeats did arrive earlier and nothing
 // points to a fault, it assumes that the other nodes have left, and logs at level Info.
 func (r *run) warnAlone(silence time.Duration) {
-	dropped := r.s.Stats().Dropped
-	var counts []string
-	wasDropped := make(map[Drop]bool)
-	for _, why := range slices.Sorted(maps.Keys(dropped)) {
-		if n := dropped[why] - r.dropped[why]; n > 0 {
-			counts = append(counts, fmt.Sprintf("%d %s", n, why))
-			wasDropped[why] = true
-		}
-	}
-	hint := "check that the other nodes run with the same port and group, and that no firewall is dropping UDP packets. " +
-		"In containers and clouds, which often have no multicast, " + noMulticastHint
-	switch {
-	case wasDropped[DropSecret], wasDropped[DropPlain]:
-		hint = "use the same secret on all nodes"
-	case wasDropped[DropElsewhere]:
-		hint = "use the same group on all nodes, and check this node's interfaces"
-	case wasDropped[DropClaimed]:
-		hint = "another host uses the name of this node: rename one of them"
-	case wasDropped[DropUnknown], wasDropped[DropMalformed]:
-		hint = "check whether another program uses the port"
-	case !wasDropped[DropOwn] && r.s.Self != "" && !r.s.BroadcastOnly:
-		hint = "this node doesn't even receive its own packets, so multicast isn't working here: " + noMulticastHint
-	case r.hasHeard:
+	dropped := r.droppedSinceHeartbeat()
+	hint := r.likelyCause(dropped)
+	if hint == "" && r.hasHeard {
 		r.log.Info("no gossip heartbeats received", "for", silence.Round(time.Second))
 		return
 	}
+	if hint == "" {
+		hint = "check that the other nodes run with the same port and group, " +
+			"and that no firewall is dropping UDP packets. " +
+			"In containers and clouds, which often have no multicast, " + noMulticastHint
+	}
+	var counts []string
+	for _, why := range slices.Sorted(maps.Keys(dropped)) {
+		counts = append(counts, fmt.Sprintf("%d %s", dropped[why], why))
+	}
 	r.log.Warn("no gossip heartbeats received", "for", silence.Round(time.Second), "sending_to", r.link.String(),
 		"dropped", strings.Join(counts, "; "), "hint", hint)
+}
+
+// droppedSinceHeartbeat counts the packets that were dropped since the last heartbeat arrived. No count is zero.
+func (r *run) droppedSinceHeartbeat() map[Drop]uint64 {
+	dropped := make(map[Drop]uint64)
+	for why, total := range r.s.Stats().Dropped {
+		if n := total - r.dropped[why]; n > 0 {
+			dropped[why] = n
+		}
+	}
+	return dropped
+}
+
+// likelyCause returns a hint for the fault that the dropped packets point to, or "" if there is none.
+func (r *run) likelyCause(dropped map[Drop]uint64) string {
+	sendsMulticast := r.s.Self != "" && !r.s.BroadcastOnly
+	switch {
+	case dropped[DropSecret] > 0, dropped[DropPlain] > 0:
+		return "use the same secret on all nodes"
+	case dropped[DropElsewhere] > 0:
+		return "use the same group on all nodes, and check this node's interfaces"
+	case dropped[DropClaimed] > 0:
+		return "another host uses the name of this node: rename one of them"
+	case dropped[DropUnknown] > 0, dropped[DropMalformed] > 0:
+		return "check whether another program uses the port"
+	case sendsMulticast && dropped[DropOwn] == 0:
+		return "this node doesn't even receive its own packets, so multicast isn't working here: " + noMulticastHint
+	}
+	return ""
 }
 
 // maxPerSource limits the number of nodes that one address can announce.
@@ -234,18 +269,19 @@ type members struct {
 // apply updates the members from a valid packet. It reports whether the set of nodes has changed, or why the packet is
 // ignored.
 func (m *members) apply(p *Packet) (changed bool, drop Drop) {
-	known, ok := m.nodes[p.Node]
-	switch {
-	case p.Kind == Goodbye && ok && known.From.Addr() != p.From.Addr():
-		return false, DropGoodbye
-	case p.Kind == Goodbye:
+	known, isKnown := m.nodes[p.Node]
+	if p.Kind == Goodbye {
+		if isKnown && known.From.Addr() != p.From.Addr() {
+			return false, DropGoodbye
+		}
 		delete(m.nodes, p.Node)
-		return ok, ""
-	case !ok && m.full(p.From.Addr()):
+		return isKnown, ""
+	}
+	if !isKnown && m.full(p.From.Addr()) {
 		return false, DropCrowded
 	}
-	changed, ok = m.nodes.Put(p.Node, p.From, p.At.Add(m.expire))
-	if !ok {
+	changed, fits := m.nodes.Put(p.Node, p.From, p.At.Add(m.expire))
+	if !fits {
 		return false, DropCrowded
 	}
 	return changed, ""

@@ -168,7 +168,8 @@ func (a *api) explain(verb string, err error) error {
 func (a *api) hint(e *APIError) string {
 	if rule, ok := e.Missing(); ok {
 		hint := fmt.Sprintf("add to a Role in namespace %q that is bound to this account: %s", e.Namespace, rule)
-		if e.Resource == string(LookupEndpointSlices) { // the default lookup, which Roles written for libcluster don't allow
+		// Roles written for libcluster don't allow the default lookup.
+		if e.Resource == string(LookupEndpointSlices) {
 			hint = "if the Role allows only endpoints or pods, as those for libcluster do, set lookup: endpoints or " +
 				"lookup: pods, which need list and watch; otherwise " + hint
 		}

@@ -77,17 +77,9 @@ func (s *Strategy) connect() (*api, error) {
 	if err != nil {
 		return nil, err
 	}
-	if cfg.BearerTokenFile != "" {
-		// Unlike client-go's default transport, this one rereads the token file as soon as the server rejects the token.
-		cfg.Wrap(transport.ResettableTokenSourceWrapTransport(transport.NewCachedFileTokenSource(cfg.BearerTokenFile)))
-		cfg.BearerToken, cfg.BearerTokenFile = "", ""
-	}
+	reloadRejectedToken(cfg)
+	hideSecretsFromPlugin(cfg)
 	cfg.Wrap(func(next http.RoundTripper) http.RoundTripper { return &retryAfterTransport{a, next} })
-	if plugin := cfg.ExecProvider; plugin != nil { // hide secret environment variables from the credential plugin
-		for _, name := range program.PrivateVariables() {
-			plugin.Env = append(plugin.Env, clientcmdapi.ExecEnvVar{Name: name})
-		}
-	}
 	scheme := a.resource.scheme()
 	a.codec = runtime.NewParameterCodec(scheme)
 	cfg.GroupVersion = &schema.GroupVersion{Group: a.resource.group, Version: a.resource.version}
@@ -107,6 +99,27 @@ func (s *Strategy) connect() (*api, error) {
 		return nil, fmt.Errorf("kubernetes: can't use %s with %s: %w", a.server, a.identity, err)
 	}
 	return a, nil
+}
+
+// reloadRejectedToken makes the client reread the token file as soon as the server rejects the token, which client-go's
+// default transport doesn't do.
+func reloadRejectedToken(cfg *rest.Config) {
+	if cfg.BearerTokenFile == "" {
+		return
+	}
+	tokens := transport.NewCachedFileTokenSource(cfg.BearerTokenFile)
+	cfg.Wrap(transport.ResettableTokenSourceWrapTransport(tokens))
+	cfg.BearerToken, cfg.BearerTokenFile = "", ""
+}
+
+// hideSecretsFromPlugin clears gonode's secret environment variables for the credential plugin, if there is one.
+func hideSecretsFromPlugin(cfg *rest.Config) {
+	if cfg.ExecProvider == nil {
+		return
+	}
+	for _, name := range program.PrivateVariables() {
+		cfg.ExecProvider.Env = append(cfg.ExecProvider.Env, clientcmdapi.ExecEnvVar{Name: name})
+	}
 }
 
 // retryAfterTransport records the Retry-After header of responses.
@@ -206,12 +219,27 @@ type resource struct {
 func (s *Strategy) resource() resource {
 	switch s.Lookup {
 	case LookupPods:
-		return resource{"", "v1", "pods", &core.Pod{}, func() runtime.Object { return &core.PodList{} }}
+		return resource{
+			version: "v1",
+			name:    "pods",
+			object:  &core.Pod{},
+			list:    func() runtime.Object { return &core.PodList{} },
+		}
 	case LookupEndpoints:
-		return resource{"", "v1", "endpoints", &core.Endpoints{}, func() runtime.Object { return &core.EndpointsList{} }}
+		return resource{
+			version: "v1",
+			name:    "endpoints",
+			object:  &core.Endpoints{},
+			list:    func() runtime.Object { return &core.EndpointsList{} },
+		}
 	}
-	return resource{discovery.GroupName, "v1", "endpointslices", &discovery.EndpointSlice{},
-		func() runtime.Object { return &discovery.EndpointSliceList{} }}
+	return resource{
+		group:   discovery.GroupName,
+		version: "v1",
+		name:    "endpointslices",
+		object:  &discovery.EndpointSlice{},
+		list:    func() runtime.Object { return &discovery.EndpointSliceList{} },
+	}
 }
 
 // scheme returns a scheme that contains only this resource. Using client-go's clientset, which registers all types,

@@ -158,31 +158,43 @@ func (s *Strategy) nodes(found []endpoint) (nodes []strategy.Node, nameless []er
 // filter removes endpoints of the wrong address family and, unless NotReady is set or Lookup is LookupPods, endpoints that
 // aren't ready. With FamilyAny, it chooses one family per pod.
 func (s *Strategy) filter(found []endpoint) []endpoint {
-	families := make(map[string]Family) // by pod
-	own := FamilyAny
-	_, host, _ := strings.Cut(s.Self, "@")
-	if ip, err := netip.ParseAddr(host); err == nil && !ip.IsLoopback() {
-		own = (&endpoint{address: host}).family()
-	} else if s.Lookup != LookupPods {
-		// Default to IPv4, because only Pod objects show which family a pod prefers (they list that address first).
-		own = FamilyIPv4
-	}
-	for _, e := range found {
-		pod := e.namespace + "/" + e.pod
-		if families[pod] == "" || e.family() == own {
-			families[pod] = e.family()
-		}
-	}
+	families := s.podFamilies(found)
 	return slices.DeleteFunc(slices.Clone(found), func(e endpoint) bool {
+		if s.waitsFor(e) {
+			return true
+		}
 		want := cmp.Or(s.Family, FamilyAny)
 		if want == FamilyAny && e.pod != "" {
 			want = families[e.namespace+"/"+e.pod]
 		}
-		if s.waitsFor(e) {
-			return true
-		}
 		return want != FamilyAny && e.family() != want
 	})
+}
+
+// podFamilies chooses a family for each namespace/pod: the preferred one if the pod has such an address, and otherwise
+// that of its first address.
+func (s *Strategy) podFamilies(found []endpoint) map[string]Family {
+	preferred := s.preferredFamily()
+	families := make(map[string]Family)
+	for _, e := range found {
+		pod := e.namespace + "/" + e.pod
+		if families[pod] == "" || e.family() == preferred {
+			families[pod] = e.family()
+		}
+	}
+	return families
+}
+
+// preferredFamily returns the family to use for a pod that has both, or FamilyAny to leave the choice to the pod.
+func (s *Strategy) preferredFamily() Family {
+	_, host, _ := strings.Cut(s.Self, "@")
+	if ip, err := netip.ParseAddr(host); err == nil && !ip.IsLoopback() {
+		return (&endpoint{address: host}).family()
+	}
+	if s.Lookup == LookupPods { // only Pod objects show which family a pod prefers: they list that address first
+		return FamilyAny
+	}
+	return FamilyIPv4
 }
 
 // skipped returns the hosts of the pods that have no endpoint left after filter, sorted by name.

@@ -161,39 +161,41 @@ func (*Strategy) String() string { return "kubernetes" }
 func (s *Strategy) Check() error {
 	var errs []error
 	add := func(field, format string, args ...any) {
-		errs = append(errs, &strategy.FieldError{Strategy: "kubernetes", Field: field, Problem: fmt.Sprintf(format, args...)})
+		problem := fmt.Sprintf(format, args...)
+		errs = append(errs, &strategy.FieldError{Strategy: "kubernetes", Field: field, Problem: problem})
 	}
 	if err := strategy.CheckBasename(cmp.Or(s.Basename, "*")); err != nil {
 		add("Basename", "%v", err)
 	}
-	switch {
-	case s.Selector != "":
-	case s.Lookup == LookupPods:
-		add("Selector", "is missing: specify labels such as app=shop")
-	case s.Service == "":
-		add("Selector", "is missing: specify labels such as app=shop, or a service")
+	if s.Selector == "" {
+		switch {
+		case s.Lookup == LookupPods:
+			add("Selector", "is missing: specify labels such as app=shop")
+		case s.Service == "":
+			add("Selector", "is missing: specify labels such as app=shop, or a service")
+		}
 	}
 	if _, err := labels.Parse(s.Selector); err != nil {
 		add("Selector", "is %q: %v: want labels such as app=shop,tier!=test", s.Selector, err)
 	}
-	for _, o := range []struct{ field, value, hint string }{
-		{"Service", s.Service, ""}, {"Namespace", s.Namespace, ", or omit it to use the pod's own namespace"},
-		{"ClusterDomain", s.ClusterDomain, ""},
-	} {
-		if problems := validation.IsDNS1123Subdomain(o.value); o.value != "" && len(problems) > 0 {
+	checkName := func(field, value, hint string) {
+		if value != "" && len(validation.IsDNS1123Subdomain(value)) > 0 {
 			const format = "is %q: want lower-case letters, digits, - and ., with a letter or digit at both ends%s"
-			add(o.field, format, o.value, o.hint)
+			add(field, format, value, hint)
 		}
 	}
-	for _, o := range []struct{ field, value, valid string }{
-		{"Lookup", string(s.Lookup), "endpointslices endpoints pods"},
-		{"Mode", string(s.Mode), "ip dns hostname"},
-		{"Family", string(s.Family), "any ipv4 ipv6"},
-	} {
-		if valid := strings.Fields(o.valid); o.value != "" && !slices.Contains(valid, o.value) {
-			add(o.field, "is %q: want %s", o.value, strings.Join(valid, ", "))
+	checkName("Service", s.Service, "")
+	checkName("Namespace", s.Namespace, ", or omit it to use the pod's own namespace")
+	checkName("ClusterDomain", s.ClusterDomain, "")
+
+	checkOneOf := func(field, value string, valid ...string) {
+		if value != "" && !slices.Contains(valid, value) {
+			add(field, "is %q: want %s", value, strings.Join(valid, ", "))
 		}
 	}
+	checkOneOf("Lookup", string(s.Lookup), "endpointslices", "endpoints", "pods")
+	checkOneOf("Mode", string(s.Mode), "ip", "dns", "hostname")
+	checkOneOf("Family", string(s.Family), "any", "ipv4", "ipv6")
 	return errors.Join(errs...)
 }
 
@@ -227,7 +229,8 @@ func (s *Strategy) Run(ctx context.Context, out chan<- strategy.Set) error {
 func (s *Strategy) follow(ctx context.Context, m *mirror, out chan<- strategy.Set) error {
 	log := changeLog{log: s.Logger}
 	var last strategy.Set
-	for sent := false; ; {
+	sent := false
+	for {
 		select {
 		case <-m.changed:
 		case <-ctx.Done():

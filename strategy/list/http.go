@@ -100,18 +100,9 @@ func (h *HTTP) Run(ctx context.Context, out chan<- strategy.Set) error {
 	if err := h.Check(); err != nil {
 		return err
 	}
-	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.MaxResponseHeaderBytes = 64 << 10
-	if h.CAFile != "" {
-		pem, err := os.ReadFile(h.CAFile)
-		if err != nil {
-			return fmt.Errorf("http: CAFile: %w", err)
-		}
-		pool := x509.NewCertPool()
-		if !pool.AppendCertsFromPEM(pem) {
-			return &strategy.FieldError{Strategy: "http", Field: "CAFile", Problem: h.CAFile + " has no PEM certificates in it"}
-		}
-		transport.TLSClientConfig = &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
+	transport, err := h.transport()
+	if err != nil {
+		return err
 	}
 	defer transport.CloseIdleConnections()
 	f := &fetcher{
@@ -120,6 +111,26 @@ func (h *HTTP) Run(ctx context.Context, out chan<- strategy.Set) error {
 		timeout: cmp.Or(h.Timeout, 10*time.Second),
 	}
 	return poll("URL "+web.RedactURLs(h.URL), h.Interval, f.get).Run(ctx, out)
+}
+
+// transport returns a transport that trusts the certificates in CAFile, or the system's if that is empty.
+func (h *HTTP) transport() (*http.Transport, error) {
+	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport.MaxResponseHeaderBytes = 64 << 10
+	if h.CAFile == "" {
+		return transport, nil
+	}
+	pem, err := os.ReadFile(h.CAFile)
+	if err != nil {
+		return nil, fmt.Errorf("http: CAFile: %w", err)
+	}
+	pool := x509.NewCertPool()
+	if !pool.AppendCertsFromPEM(pem) {
+		problem := h.CAFile + " has no PEM certificates in it"
+		return nil, &strategy.FieldError{Strategy: "http", Field: "CAFile", Problem: problem}
+	}
+	transport.TLSClientConfig = &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
+	return transport, nil
 }
 
 // checkRedirect limits the number of redirects, rejects redirects from https to http, and removes sensitive headers if
@@ -217,24 +228,15 @@ func readToken(path string) (string, error) {
 // read checks the status of a response and stores its body.
 func (f *fetcher) read(resp *http.Response) error {
 	if wait := f.pause.Read(resp); wait > 0 {
-		return fmt.Errorf("status %s: waiting %v, as its Retry-After header requests", resp.Status, wait.Round(time.Second))
+		wait = wait.Round(time.Second)
+		return fmt.Errorf("status %s: waiting %v, as its Retry-After header requests", resp.Status, wait)
 	}
-	switch resp.StatusCode {
-	case http.StatusOK:
-	case http.StatusNotModified:
-		if f.etag != "" || f.modified != "" {
-			return nil
-		}
-		return errors.New("status " + resp.Status + " for a list that was never sent")
-	case http.StatusUnauthorized, http.StatusForbidden:
-		if f.TokenFile != "" && resp.Request.Header.Get("Authorization") == "" {
-			return errors.New("status " + resp.Status + " after a redirect to another origin, which doesn't get the token: use the final URL")
-		}
-		return errors.New("status " + resp.Status + ": check the token and its permissions")
-	case http.StatusNotFound:
-		return errors.New("status " + resp.Status + ": check the path of the URL")
-	default:
-		return errors.New("status " + resp.Status)
+	hasList := f.etag != "" || f.modified != ""
+	if resp.StatusCode == http.StatusNotModified && hasList {
+		return nil
+	}
+	if resp.StatusCode != http.StatusOK {
+		return f.statusError(resp)
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxBytes+1))
 	if err != nil {
@@ -244,4 +246,21 @@ func (f *fetcher) read(resp *http.Response) error {
 	f.etag = resp.Header.Get("ETag")
 	f.modified = resp.Header.Get("Last-Modified")
 	return nil
+}
+
+// statusError explains a response that doesn't provide a list.
+func (f *fetcher) statusError(resp *http.Response) error {
+	switch resp.StatusCode {
+	case http.StatusNotModified:
+		return fmt.Errorf("status %s for a list that was never sent", resp.Status)
+	case http.StatusUnauthorized, http.StatusForbidden:
+		if f.TokenFile != "" && resp.Request.Header.Get("Authorization") == "" {
+			return fmt.Errorf("status %s after a redirect to another origin, which doesn't get the token: "+
+				"use the final URL", resp.Status)
+		}
+		return fmt.Errorf("status %s: check the token and its permissions", resp.Status)
+	case http.StatusNotFound:
+		return fmt.Errorf("status %s: check the path of the URL", resp.Status)
+	}
+	return fmt.Errorf("status %s", resp.Status)
 }

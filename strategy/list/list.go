@@ -104,35 +104,53 @@ var field = regexp.MustCompile(`^[ \t]*(?:- +)?(\w+):(?:[ \t]+(.*))?$`)
 // node's address.
 func parseText(text string) ([]strategy.Node, error) {
 	var nodes []strategy.Node
-	number := 0
-	checked := 0
 	isOutput := strings.HasPrefix(strings.TrimSpace(strings.TrimPrefix(text, "---")), "v: ")
+	number := 0
 	for line := range strings.Lines(text) {
 		number++
-		line, _, _ = strings.Cut(strings.TrimRight(line, "\n"), "#") // names and addresses can't contain #
-		m := field.FindStringSubmatch(line)
-		isAddress := m != nil && m[1] == "address" && len(nodes) > 0
-		switch {
-		case strings.TrimSpace(line) == "---":
-			continue
-		case m == nil:
-		case isAddress, m[1] == "node", m[1] == "name":
-			line = m[2]
-		case isOutput, m[2] == "":
+		words, isAddress := wordsOfLine(line, isOutput, len(nodes) > 0)
+		if len(words) == 0 {
 			continue
 		}
-		nodes = appendWords(nodes, input.Words(line), isAddress)
-		for _, n := range nodes[min(checked, max(len(nodes)-1, 0)):] {
+		before := len(nodes)
+		nodes = appendWords(nodes, words, isAddress)
+		changed := nodes[before:]
+		if len(changed) == 0 { // the line has only the address of the last node
+			changed = nodes[before-1:]
+		}
+		for _, n := range changed {
 			if err := check(n); err != nil {
 				return nil, &input.LineError{Line: number, Problem: err.Error()}
 			}
 		}
-		checked = len(nodes)
-		if checked > maxNodes {
+		if len(nodes) > maxNodes {
 			return nil, &input.LineError{Line: number, Problem: fmt.Sprintf("more than %d nodes", maxNodes)}
 		}
 	}
 	return nodes, nil
+}
+
+// wordsOfLine returns the names and addresses in a line, and whether the line is the address field of a preceding node.
+// If the text is gonode's own output, other fields are ignored.
+func wordsOfLine(line string, isOutput, followsNode bool) (words []string, isAddress bool) {
+	line, _, _ = strings.Cut(strings.TrimRight(line, "\n"), "#") // names and addresses can't contain #
+	if strings.TrimSpace(line) == "---" {
+		return nil, false
+	}
+	m := field.FindStringSubmatch(line)
+	if m == nil {
+		return input.Words(line), false
+	}
+	key, value := m[1], m[2]
+	switch {
+	case key == "address" && followsNode:
+		return input.Words(value), true
+	case key == "node", key == "name":
+		return input.Words(value), false
+	case isOutput, value == "":
+		return nil, false
+	}
+	return input.Words(line), false
 }
 
 func parseJSON(text string) ([]strategy.Node, error) {
@@ -152,13 +170,16 @@ func parseJSON(text string) ([]strategy.Node, error) {
 		offset = int64(len(text))
 		err = errors.New("unexpected end of JSON input")
 	}
-	return nil, &input.LineError{Line: input.LineAt(text, int(offset)), Problem: strings.TrimPrefix(err.Error(), "json: ")}
+	problem := strings.TrimPrefix(err.Error(), "json: ")
+	return nil, &input.LineError{Line: input.LineAt(text, int(offset)), Problem: problem}
 }
 
 func decode(dec *json.Decoder) ([]strategy.Node, error) {
-	if first, err := dec.Token(); err != nil {
+	first, err := dec.Token()
+	if err != nil {
 		return nil, err
-	} else if first != json.Delim('[') {
+	}
+	if first != json.Delim('[') {
 		return nil, errors.New("want an array of names, or of objects with name and address")
 	}
 	var nodes []strategy.Node
@@ -195,6 +216,23 @@ type outputObject struct {
 	Status  string         `json:"status"` // if set, Address is a connection's remote address, not a listening one
 }
 
+// nodes returns the nodes that o lists, or the single node that it describes.
+func (o outputObject) nodes() []strategy.Node {
+	all := slices.Concat(o.Items, o.Members)
+	if o.Items == nil && o.Members == nil {
+		all = []outputObject{o}
+	}
+	var nodes []strategy.Node
+	for _, item := range all {
+		n := strategy.Node{Name: item.Node}
+		if item.Status == "" {
+			n.Address = item.Address
+		}
+		nodes = append(nodes, n)
+	}
+	return nodes
+}
+
 // parseOutput parses the output of gonode -o json, gonode -o ndjson and the daemon's /members endpoint. isOutput is
 // false for other JSON.
 func parseOutput(text string) (nodes []strategy.Node, isOutput bool, err error) {
@@ -210,15 +248,7 @@ func parseOutput(text string) (nodes []strategy.Node, isOutput bool, err error) 
 		case err != nil || p.V == 0:
 			return nil, false, nil
 		}
-		all := slices.Concat(p.Items, p.Members)
-		if p.Items == nil && p.Members == nil {
-			all = []outputObject{p}
-		}
-		for _, p := range all {
-			n := strategy.Node{Name: p.Node, Address: p.Address}
-			if p.Status != "" {
-				n.Address = ""
-			}
+		for _, n := range p.nodes() {
 			if err := check(n); err != nil {
 				return nil, true, err
 			}
@@ -248,21 +278,26 @@ func (e *entry) UnmarshalJSON(data []byte) error {
 }
 
 func check(n strategy.Node) error {
-	host, port, err := net.SplitHostPort(n.Address)
-	problem := ""
-	switch _, wrongPort := input.Port(port); {
-	case strings.Contains(n.Name, ";"):
-		problem = "write each node on a line of its own"
-	case strategy.CheckName(n.Name) != nil || n.Address == "":
-		return strategy.CheckName(n.Name)
-	case err != nil || host == "" || strings.ContainsAny(n.Address, " \t\r\n"):
-		problem = "want an address of the form host:port, with brackets around an IPv6 address"
-	case wrongPort != nil:
-		problem = "the port of the address must be a number from 1 to 65535"
-	default:
+	invalid := func(problem string) error {
+		return fmt.Errorf("%.60q: %s", strings.TrimSpace(n.Name+" "+n.Address), problem)
+	}
+	if strings.Contains(n.Name, ";") {
+		return invalid("write each node on a line of its own")
+	}
+	if err := strategy.CheckName(n.Name); err != nil {
+		return err
+	}
+	if n.Address == "" {
 		return nil
 	}
-	return fmt.Errorf("%.60q: %s", strings.TrimSpace(n.Name+" "+n.Address), problem)
+	host, port, err := net.SplitHostPort(n.Address)
+	if err != nil || host == "" || strings.ContainsAny(n.Address, " \t\r\n") {
+		return invalid("want an address of the form host:port, with brackets around an IPv6 address")
+	}
+	if _, err := input.Port(port); err != nil {
+		return invalid("the port of the address must be a number from 1 to 65535")
+	}
+	return nil
 }
 
 // File is a strategy that reads a list of nodes from a file. It polls the file's content instead of using
@@ -284,7 +319,8 @@ func (*File) String() string { return "file" }
 // *[strategy.FieldError].
 func (f *File) Check() error {
 	if f.Path == "" {
-		return &strategy.FieldError{Strategy: "file", Field: "Path", Problem: "is missing: specify the path of a node list"}
+		return &strategy.FieldError{Strategy: "file", Field: "Path",
+			Problem: "is missing: specify the path of a node list"}
 	}
 	return nil
 }

@@ -27,7 +27,8 @@ func (s *Strategy) config() (*pgconn.Config, error) {
 		return nil, file
 	}
 	if err != nil { // don't wrap err: pgx quotes the URL, and may fail to redact the password if the URL is invalid
-		return nil, errors.New("invalid connection settings, which are not shown because they may contain a password: " +
+		return nil, errors.New("invalid connection settings, " +
+			"which are not shown because they may contain a password: " +
 			"check the URL, the parameters, the certificates and the PG* environment variables")
 	}
 	cfg.ConnectTimeout = cmp.Or(cfg.ConnectTimeout, timeout)
@@ -63,7 +64,8 @@ func (s *Strategy) Warnings() []error {
 	if verifiesServer(cfg.TLSConfig) {
 		return nil
 	}
-	return []error{fieldError("SSLRootCert", "has no effect, because the server's certificate is not verified: set ssl to true")}
+	const problem = "has no effect, because the server's certificate is not verified: set ssl to true"
+	return []error{fieldError("SSLRootCert", problem)}
 }
 
 // verifiesServer reports whether a connection checks the server's certificate, with or without its host name.

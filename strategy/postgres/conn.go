@@ -23,22 +23,14 @@ type conn struct {
 }
 
 // connect opens a connection. The connection's methods call receive for each notification that they read.
-func connect(ctx context.Context, cfg *pgconn.Config, channel string, receive func(*pgconn.Notification)) (*conn, error) {
+func connect(
+	ctx context.Context, cfg *pgconn.Config, channel string, receive func(*pgconn.Notification),
+) (*conn, error) {
 	cfg.OnNotification = func(_ *pgconn.PgConn, n *pgconn.Notification) { receive(n) }
 	// After a timeout, pgx opens a second socket in the background to cancel the statement. Wrap the dial function so that
 	// closeSockets closes that socket too.
 	open, closeSockets := context.WithCancel(context.Background())
-	dial := cfg.DialFunc
-	cfg.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
-		defer context.AfterFunc(open, cancel)()
-		socket, err := dial(ctx, network, address)
-		if err == nil {
-			context.AfterFunc(open, func() { socket.Close() })
-		}
-		return socket, err
-	}
+	cfg.DialFunc = dialWhile(open, cfg.DialFunc)
 	pg, err := pgconn.ConnectConfig(ctx, cfg)
 	if err != nil {
 		closeSockets()
@@ -48,6 +40,21 @@ func connect(ctx context.Context, cfg *pgconn.Config, channel string, receive fu
 		return nil, fmt.Errorf("connect to PostgreSQL: %w", oneLine{err})
 	}
 	return &conn{pg: pg, channel: channel, closeSockets: closeSockets}, nil
+}
+
+// dialWhile returns a dial function whose attempts are canceled, and whose sockets are closed, when open is done.
+func dialWhile(open context.Context, dial pgconn.DialFunc) pgconn.DialFunc {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		stop := context.AfterFunc(open, cancel)
+		defer stop()
+		socket, err := dial(ctx, network, address)
+		if err == nil {
+			context.AfterFunc(open, func() { socket.Close() })
+		}
+		return socket, err
+	}
 }
 
 // close closes the connection, and waits for pgx's goroutines to exit.

@@ -30,6 +30,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -167,8 +169,10 @@ func (s *Strategy) channel(local strategy.Local) (string, error) {
 		name = channelOfCookie(cookie)
 	}
 	if len(name) > maxChannel {
-		s.logger().Warn("the name of the PostgreSQL channel is longer than 63 bytes, so Elixir nodes can't listen on it",
-			"hint", "set a shorter channel_name on all nodes; the default is the cookie")
+		s.logger().Warn(
+			"the name of the PostgreSQL channel is longer than 63 bytes, so Elixir nodes can't listen on it",
+			"hint", "set a shorter channel_name on all nodes; the default is the cookie",
+		)
 		name = strings.ToValidUTF8(name[:maxChannel], "") // truncate at a character boundary, as PostgreSQL does
 	}
 	return name, nil
@@ -178,11 +182,13 @@ func (s *Strategy) channel(local strategy.Local) (string, error) {
 func channelOfCookie(cookie string) string {
 	name := []byte(cookie)
 	for i, c := range name {
-		switch {
-		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9':
-		default:
+		if !isASCIILetterOrDigit(c) {
 			name[i] = '_'
 		}
 	}
 	return string(name)
+}
+
+func isASCIILetterOrDigit(c byte) bool {
+	return c < utf8.RuneSelf && unicode.In(rune(c), unicode.Letter, unicode.Digit)
 }

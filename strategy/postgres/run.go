@@ -48,8 +48,13 @@ func (s *Strategy) Run(ctx context.Context, out chan<- strategy.Set) error {
 		s.logger().Warn("questionable PostgreSQL setting", "error", warning)
 	}
 	r := &run{
-		s: s, out: out, channel: channel, self: local.Name, announces: local.Name != "" && !local.Hidden && !s.Silent,
-		lifetime: heard.Lifetime(s.interval()), nodes: make(heard.Table[struct{}]),
+		s:         s,
+		out:       out,
+		channel:   channel,
+		self:      local.Name,
+		announces: local.Name != "" && !local.Hidden && !s.Silent,
+		lifetime:  heard.Lifetime(s.interval()),
+		nodes:     make(heard.Table[struct{}]),
 	}
 	for {
 		r.failure = r.session(ctx)
@@ -57,7 +62,10 @@ func (s *Strategy) Run(ctx context.Context, out chan<- strategy.Set) error {
 			return context.Cause(ctx)
 		}
 		r.pause = min(max(2*r.pause, minPause), maxPause)
-		if r.send(ctx) != nil || !pace.Sleep(ctx, pace.Jitter(r.pause)) {
+		if err := r.send(ctx); err != nil {
+			return context.Cause(ctx)
+		}
+		if !pace.Sleep(ctx, pace.Jitter(r.pause)) {
 			return context.Cause(ctx)
 		}
 	}
@@ -115,18 +123,25 @@ func (r *run) session(ctx context.Context) error {
 			r.pause = 0
 			r.changed = r.changed || !r.answered
 		}
-		for next := time.Now().Add(r.s.interval()); ; {
-			if r.changed {
-				if err := r.send(ctx); err != nil {
-					return err
-				}
-			}
-			if err := c.wait(ctx, next); err != nil {
+		if err := r.receiveUntil(ctx, c, time.Now().Add(r.s.interval())); err != nil {
+			return err
+		}
+	}
+}
+
+// receiveUntil handles notifications until the deadline, and sends the set whenever it has changed.
+func (r *run) receiveUntil(ctx context.Context, c *conn, deadline time.Time) error {
+	for {
+		if r.changed {
+			if err := r.send(ctx); err != nil {
 				return err
 			}
-			if !time.Now().Before(next) {
-				break
-			}
+		}
+		if err := c.wait(ctx, deadline); err != nil {
+			return err
+		}
+		if !time.Now().Before(deadline) {
+			return nil
 		}
 	}
 }
@@ -140,39 +155,54 @@ func (r *run) heartbeat(ctx context.Context, c *conn) (err error) {
 	} else {
 		err = c.ping(ctx)
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case r.unechoed > maxUnechoed:
+	}
+	if r.unechoed > maxUnechoed {
 		return errNoDelivery
-	case r.failure != nil:
+	}
+	if r.failure != nil { // an outage has just ended
 		r.nodes.Renew(time.Now().Add(reconnectTime + r.lifetime))
-		r.failure, r.changed = nil, true
-	case r.unechoed <= 1 && r.nodes.Sweep(time.Now()):
-		// Nodes expire only while our own heartbeats are coming back. unechoed may be 1, because we have just sent one.
+		r.failure = nil
 		r.changed = true
+		return nil
+	}
+	// Nodes expire only while our own heartbeats are coming back. unechoed may be 1, because we have just sent one.
+	if r.unechoed <= 1 {
+		expired := r.nodes.Sweep(time.Now())
+		r.changed = r.changed || expired
 	}
 	return nil
 }
 
 // receive handles a notification. The payload is untrusted, because any user of the database can send one.
 func (r *run) receive(n *pgconn.Notification) {
-	switch name := n.Payload; {
+	switch {
 	case n.Channel == probeChannel && n.Payload == r.probe:
 		r.probe = ""
-	case n.Channel != r.channel:
-	case strategy.CheckName(name) != nil:
-		r.warnIgnored("its payload is not a node name")
-	case name == r.self:
-		r.unechoed = 0
-	case name == "nonode@nohost": // ignore an Elixir application that runs without distribution
-	default:
-		added, ok := r.nodes.Put(name, struct{}{}, time.Now().Add(r.lifetime))
-		if !ok {
-			r.warnIgnored("too many nodes have been announced")
-		}
-		r.changed = r.changed || added
+	case n.Channel == r.channel:
+		r.receiveHeartbeat(n.Payload)
 	}
+}
+
+// receiveHeartbeat records that a node has announced itself.
+func (r *run) receiveHeartbeat(name string) {
+	if strategy.CheckName(name) != nil {
+		r.warnIgnored("its payload is not a node name")
+		return
+	}
+	if name == r.self {
+		r.unechoed = 0
+		return
+	}
+	if name == "nonode@nohost" { // an Elixir application that runs without distribution
+		return
+	}
+	added, fits := r.nodes.Put(name, struct{}{}, time.Now().Add(r.lifetime))
+	if !fits {
+		r.warnIgnored("too many nodes have been announced")
+	}
+	r.changed = r.changed || added
 }
 
 // warnIgnored logs the first notification that is ignored. It omits the payload, which may be another program's data.

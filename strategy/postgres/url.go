@@ -59,7 +59,8 @@ func splitURL(address string) (base string, query []string, err error) {
 	}
 	user, hosts, path, parameters := m[1], m[2], m[3], m[4]
 	if mayHaveUnescapedPassword(user, path, parameters) {
-		return "", nil, fieldError("URL", "is ambiguous: except as separators, write @ as %%40, / as %%2F and ? as %%3F")
+		return "", nil, fieldError("URL",
+			"is ambiguous: except as separators, write @ as %%40, / as %%2F and ? as %%3F")
 	}
 	base = hosts + escapeLiterals(path)
 	if user != "" {
@@ -85,8 +86,10 @@ func libpqParameters(query string) []string {
 		name, value, _ := strings.Cut(parameter, "=")
 		name = escapeLiterals(name)
 		value = escapeLiterals(value)
+		if name == "" {
+			continue
+		}
 		switch name {
-		case "":
 		case "ssl": // inserted first, so that an explicit sslmode overrides it
 			all = slices.Insert(all, 0, "sslmode="+sslMode(value))
 		case "hostname":
