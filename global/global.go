@@ -30,16 +30,24 @@ var ErrNoNodes = errors.New("no Erlang node is connected")
 // the processes is killed, as with global:register_name/2. For this to work when node.Config.Permissions is
 // set, the Erlang nodes need permission to call global:resolve_it.
 func Register(ctx context.Context, n *node.Node, name any, pid gen.PID) error {
-	box, err := n.Mailbox("")
-	if err == nil {
-		r := &registration{node: n, box: box, name: name, pid: pid}
-		if err = r.begin(ctx); err == nil {
-			go r.keep() // exits when the process exits or the node stops
-			return nil
-		}
-		box.Close()
+	if err := startRegistration(ctx, n, name, pid); err != nil {
+		return fmt.Errorf("register %s in global: %w", etf.FormatLimit(name, 100), err)
 	}
-	return fmt.Errorf("register %s in global: %w", etf.FormatLimit(name, 100), err)
+	return nil
+}
+
+func startRegistration(ctx context.Context, n *node.Node, name any, pid gen.PID) error {
+	box, err := n.Mailbox("")
+	if err != nil {
+		return err
+	}
+	r := &registration{node: n, box: box, name: name, pid: pid}
+	if err := r.begin(ctx); err != nil {
+		box.Close()
+		return err
+	}
+	go r.keep() // exits when the process exits or the node stops
+	return nil
 }
 
 // Whereis returns the process registered under a global name. If there is none, the error wraps
@@ -125,10 +133,10 @@ func (r *registration) register(ctx context.Context) error {
 	case answer != "yes":
 		return gen.ErrTaken
 	}
-	err = r.node.Unlink(r.pid, server)
-	if err == nil {
-		_, err = r.box.Monitor(ctx, server)
+	if err := r.node.Unlink(r.pid, server); err != nil {
+		return err
 	}
+	_, err = r.box.Monitor(ctx, server)
 	return err
 }
 

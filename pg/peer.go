@@ -41,6 +41,8 @@ type peer struct {
 // maxMembers limits the number of members per remote node. Additional members are ignored.
 const maxMembers = 1 << 20
 
+func (p *peer) hasRoomFor(pids []gen.PID) bool { return p.size+len(pids) <= maxMembers }
+
 // receive handles incoming messages. When the mailbox is closed, it stops the scope.
 func (s *Scope) receive() {
 	for {
@@ -106,16 +108,18 @@ func (s *Scope) handle(message node.Message) {
 			s.discover(string(m))
 		}
 	case *node.Request: // a drain would wait for an unanswered call
-		go m.Reply(etf.Tuple{gen.Atom("error"), gen.Atom("badarg")}) // exits when the reply is queued; the scope must not block
+		// The scope must not block. The goroutine exits when the reply is queued.
+		go m.Reply(etf.Tuple{gen.Atom("error"), gen.Atom("badarg")})
 	case node.Down:
 		if pid, ok := m.Process.(gen.PID); ok {
 			s.down(pid, m.Ref)
 		}
 	case etf.Tuple:
-		if len(m) >= 2 {
-			if scope, ok := m[1].(gen.PID); ok && string(scope.Node) != s.node.Name() {
-				s.handlePeer(scope, m)
-			}
+		if len(m) < 2 {
+			return
+		}
+		if scope, ok := m[1].(gen.PID); ok && string(scope.Node) != s.node.Name() {
+			s.handlePeer(scope, m)
 		}
 	}
 }
@@ -148,41 +152,75 @@ func (s *Scope) down(pid gen.PID, monitor gen.Ref) {
 
 // handlePeer handles a message from another scope.
 func (s *Scope) handlePeer(scope gen.PID, m etf.Tuple) {
-	p := s.peers[scope.Node]
-	known := p != nil && p.scope == scope
 	switch {
 	case m[0] == gen.Atom("discover"): // since OTP 29, the message also has a version
-		p = s.addPeer(scope)
-		if p == nil {
-			return
-		}
-		if !known {
-			s.send(scope, protected.Discover(s.box.PID()))
-		}
-		s.sendMembers(p) // must follow the discover message; see Scope.discover
+		s.handleDiscover(scope)
 	case m[0] == gen.Atom("sync") && len(m) == 3:
-		p = s.addPeer(scope)
-		if p != nil {
-			s.replace(p, m[2])
-			if !p.synced { // the peer won't ask for our members, because it already knows this scope
-				s.sendMembers(p)
-			}
-		}
-	case m[0] == gen.Atom("join") && len(m) == 4 && known:
-		if pids := p.members(m[3]); len(pids) > 0 && p.size+len(pids) <= maxMembers {
-			s.change(s.group(etf.KeyOf(m[2]), m[2]), pids, nil)
-			p.size += len(pids)
-		}
-	case m[0] == gen.Atom("leave") && len(m) == 4 && known:
-		names, _ := m[3].(etf.List)
-		for _, name := range names {
-			if g := s.groups[etf.KeyOf(name)]; g != nil {
-				before := g.total
-				s.change(g, nil, p.members(m[2]))
-				p.size += g.total - before
-			}
+		s.handleSync(scope, m[2])
+	case m[0] == gen.Atom("join") && len(m) == 4:
+		s.handleJoin(scope, m[2], m[3])
+	case m[0] == gen.Atom("leave") && len(m) == 4:
+		s.handleLeave(scope, m[2], m[3])
+	}
+}
+
+func (s *Scope) handleDiscover(scope gen.PID) {
+	isNew := s.knownPeer(scope) == nil
+	p := s.addPeer(scope)
+	if p == nil {
+		return
+	}
+	if isNew {
+		s.send(scope, protected.Discover(s.box.PID()))
+	}
+	s.sendMembers(p) // must follow the discover message; see Scope.discover
+}
+
+func (s *Scope) handleSync(scope gen.PID, groups any) {
+	p := s.addPeer(scope)
+	if p == nil {
+		return
+	}
+	s.replace(p, groups)
+	if !p.synced { // the peer won't ask for our members, because it already knows this scope
+		s.sendMembers(p)
+	}
+}
+
+func (s *Scope) handleJoin(scope gen.PID, name, pidOrList any) {
+	p := s.knownPeer(scope)
+	if p == nil {
+		return
+	}
+	pids := p.members(pidOrList)
+	if len(pids) == 0 || !p.hasRoomFor(pids) {
+		return
+	}
+	s.change(s.group(etf.KeyOf(name), name), pids, nil)
+	p.size += len(pids)
+}
+
+func (s *Scope) handleLeave(scope gen.PID, pidOrList, groups any) {
+	p := s.knownPeer(scope)
+	if p == nil {
+		return
+	}
+	names, _ := groups.(etf.List)
+	for _, name := range names {
+		if g := s.groups[etf.KeyOf(name)]; g != nil {
+			before := g.total
+			s.change(g, nil, p.members(pidOrList))
+			p.size -= before - g.total
 		}
 	}
+}
+
+// knownPeer returns the peer entry for a remote scope, or nil if there is none.
+func (s *Scope) knownPeer(scope gen.PID) *peer {
+	if p := s.peers[scope.Node]; p != nil && p.scope == scope {
+		return p
+	}
+	return nil
 }
 
 // addPeer returns the peer entry for a remote scope, creating it if necessary. It returns nil if the node has just gone
@@ -221,7 +259,7 @@ func (s *Scope) replace(p *peer, list any) {
 		if !ok || len(t) != 2 {
 			continue
 		}
-		if pids := p.members(t[1]); len(pids) > 0 && p.size+len(pids) <= maxMembers {
+		if pids := p.members(t[1]); len(pids) > 0 && p.hasRoomFor(pids) {
 			key := etf.KeyOf(t[0])
 			s.group(key, t[0])
 			found[key] = pids
@@ -229,19 +267,28 @@ func (s *Scope) replace(p *peer, list any) {
 		}
 	}
 	for key, g := range s.groups {
-		var joined members
-		for _, pid := range found[key] {
-			joined.add(pid)
+		s.replaceInGroup(g, p.scope.Node, found[key])
+	}
+}
+
+// replaceInGroup makes pids the only members that a group has on a node.
+func (s *Scope) replaceInGroup(g *group, node gen.Atom, pids []gen.PID) {
+	var joined members
+	for _, pid := range pids {
+		joined.add(pid)
+	}
+	var left []gen.PID
+	for pid := range g.all() {
+		if pid.Node != node {
+			continue
 		}
-		var left []gen.PID
-		for pid := range g.all() {
-			if pid.Node == p.scope.Node && !joined.remove(pid) {
-				left = append(left, pid)
-			}
+		stays := joined.remove(pid)
+		if !stays {
+			left = append(left, pid)
 		}
-		if joined.total > 0 || len(left) > 0 {
-			s.change(g, joined.list(), left)
-		}
+	}
+	if joined.total > 0 || len(left) > 0 {
+		s.change(g, joined.list(), left)
 	}
 }
 
@@ -263,6 +310,20 @@ func (p *peer) members(pidOrList any) (pids []gen.PID) {
 // decode some group's name, for example because the name contains a native record, that group is skipped and the others are
 // sent one by one.
 func (s *Scope) sendMembers(p *peer) {
+	groups := s.localGroups()
+	p.synced = true
+	sent := s.send(p.scope, protected.Sync(s.box.PID(), groups).In(&p.session))
+	if sent {
+		return
+	}
+	s.send(p.scope, protected.Sync(s.box.PID(), nil).In(&p.session))
+	for _, g := range groups {
+		s.send(p.scope, protected.Join(s.box.PID(), g).In(&p.session))
+	}
+}
+
+// localGroups returns the local members, by group.
+func (s *Scope) localGroups() []protected.Group {
 	index := make(map[*group]int)
 	var groups []protected.Group
 	for pid, m := range s.members {
@@ -276,13 +337,7 @@ func (s *Scope) sendMembers(p *peer) {
 			groups[i].Members = append(groups[i].Members, slices.Repeat([]gen.PID{pid}, times)...)
 		}
 	}
-	p.synced = true
-	if !s.send(p.scope, protected.Sync(s.box.PID(), groups).In(&p.session)) {
-		s.send(p.scope, protected.Sync(s.box.PID(), nil).In(&p.session))
-		for _, g := range groups {
-			s.send(p.scope, protected.Join(s.box.PID(), g).In(&p.session))
-		}
-	}
+	return groups
 }
 
 // broadcast sends a change to all peers that have received the list of members.

@@ -111,7 +111,8 @@ func (s *Scope) Join(group any, pids ...gen.PID) error {
 	}
 	for _, pid := range pids {
 		if string(pid.Node) != s.node.Name() {
-			return fmt.Errorf("join a process group: process %s is on %s and can only join there", etf.Format(pid), string(pid.Node))
+			return fmt.Errorf("join a process group: process %s is on %s and can only join there",
+				etf.Format(pid), string(pid.Node))
 		}
 	}
 	key := etf.KeyOf(group)
@@ -154,7 +155,8 @@ func (s *Scope) Leave(group any, pids ...gen.PID) {
 		if m == nil || m.groups[g] == 0 {
 			continue
 		}
-		if m.groups[g]--; m.groups[g] == 0 {
+		m.groups[g]--
+		if m.groups[g] == 0 {
 			delete(m.groups, g)
 		}
 		if len(m.groups) == 0 {
@@ -203,7 +205,8 @@ func (s *Scope) Pick(ctx context.Context, group any) (gen.PID, error) {
 			return members[rand.IntN(len(members))], nil
 		}
 	}
-	return gen.PID{}, fmt.Errorf("pick a member of %s: %w", etf.FormatLimit(group, 100), cmp.Or(context.Cause(ctx), ErrClosed))
+	cause := cmp.Or(context.Cause(ctx), ErrClosed)
+	return gen.PID{}, fmt.Errorf("pick a member of %s: %w", etf.FormatLimit(group, 100), cause)
 }
 
 // Groups returns the names of all groups that have members.

@@ -60,7 +60,8 @@ func (ps *PubSub) defaultOf(worker gen.PID) *defaultDispatcher {
 	go func() { // exits when the reply arrives or the connection closes
 		release := sync.OnceFunc(func() { close(d.ready) })
 		defer release()
-		defer time.AfterFunc(dispatcherTimeout, release).Stop()
+		timeout := time.AfterFunc(dispatcherTimeout, release)
+		defer timeout.Stop()
 		if module := ps.queryDispatcher(string(worker.Node)); module != "" {
 			ps.mu.Lock()
 			defer ps.mu.Unlock()
@@ -79,7 +80,9 @@ func (ps *PubSub) queryDispatcher(name string) gen.Atom {
 		return ""
 	}
 	var adapterNameDispatcher [3]gen.Atom
-	if ps.app.node.RPC(ctx, name, registry, "meta", etf.OK(&adapterNameDispatcher), module(ps.name), gen.Atom("pubsub")) != nil {
+	result := etf.OK(&adapterNameDispatcher)
+	err := ps.app.node.RPC(ctx, name, registry, "meta", result, module(ps.name), gen.Atom("pubsub"))
+	if err != nil {
 		return ""
 	}
 	return adapterNameDispatcher[2]

@@ -35,7 +35,8 @@ func (a *App) jsonObject(v any) (any, error) {
 // warnDropped logs, once for each type, that browsers don't receive some of its fields.
 func (a *App) warnDropped(t reflect.Type, fields []string) {
 	if _, warned := a.warned.LoadOrStore(t, true); !warned {
-		a.node.Logger().Warn("payload omits fields that MarshalJSON may hide", "type", t.String(), "fields", strings.Join(fields, ","),
+		a.node.Logger().Warn("payload omits fields that MarshalJSON may hide",
+			"type", t.String(), "fields", strings.Join(fields, ","),
 			"hint", `pass the result of json.Marshal as a json.RawMessage, or tag hidden fields json:"-"`)
 	}
 }
@@ -85,18 +86,20 @@ func checkMap(m etf.Map) error {
 		return fmt.Errorf("the struct %s may have no JSON representation", etf.FormatLimit(name, 100))
 	}
 	for _, p := range m {
-		switch k := p.Key.(type) {
-		case gen.Atom, int64:
-		case []byte:
-			if !utf8.Valid(k) {
-				return errNotUTF8
-			}
-		default:
-			return fmt.Errorf("the key %s has no JSON representation", etf.FormatLimit(p.Key, 100))
+		if err := checkKey(p.Key); err != nil {
+			return err
 		}
 		if err := checkJSON(p.Value); err != nil {
 			return fmt.Errorf("%s: %w", etf.FormatLimit(p.Key, 100), err)
 		}
 	}
 	return nil
+}
+
+func checkKey(key any) error {
+	switch key.(type) {
+	case gen.Atom, int64, []byte:
+		return checkJSON(key)
+	}
+	return fmt.Errorf("the key %s has no JSON representation", etf.FormatLimit(key, 100))
 }

@@ -56,17 +56,8 @@ func (p *Presence) Track(ctx context.Context, topic, key string, meta any) (*Tra
 		return nil, fmt.Errorf("track %s in %s: %w", key, topic, err)
 	}
 	t := &Tracked{presence: p, topic: topic, key: key, meta: term}
-	for {
-		err = t.track(ctx)
-		if err == nil {
-			break
-		}
-		if !errors.Is(err, ErrNoNodes) {
-			return nil, err
-		}
-		if cause := p.app.pause(ctx); cause != nil {
-			return nil, fmt.Errorf("%w: %w", err, cause)
-		}
+	if err := t.trackWhenRunning(ctx); err != nil {
+		return nil, err
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	go t.keep()
@@ -143,7 +134,8 @@ func (t *Tracked) Update(ctx context.Context, meta any) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.meta = term
-	return t.presence.app.node.RPC(ctx, t.node, t.presence.module, "update", etf.OK(nil), t.box.PID(), t.topic, t.key, term)
+	p := t.presence
+	return p.app.node.RPC(ctx, t.node, p.module, "update", etf.OK(nil), t.box.PID(), t.topic, t.key, term)
 }
 
 // Close removes the entry.
@@ -165,6 +157,19 @@ func (t *Tracked) track(ctx context.Context) error {
 	}
 	t.node, t.box = name, box
 	return nil
+}
+
+// trackWhenRunning adds the entry as soon as a connected node runs the Presence.
+func (t *Tracked) trackWhenRunning(ctx context.Context) error {
+	for {
+		err := t.track(ctx)
+		if !errors.Is(err, ErrNoNodes) {
+			return err
+		}
+		if cause := t.presence.app.pause(ctx); cause != nil {
+			return fmt.Errorf("%w: %w", err, cause)
+		}
+	}
 }
 
 // retryInterval is how long to wait before another attempt to add an entry.
@@ -207,10 +212,20 @@ func (t *Tracked) keep() {
 			continue
 		}
 		t.box.Close()
-		for t.track(t.ctx) != nil {
-			if t.presence.app.pause(t.ctx) != nil {
-				return
-			}
+		if err := t.restore(); err != nil {
+			return
+		}
+	}
+}
+
+// restore adds the entry again. It keeps trying until Close is called or the node stops.
+func (t *Tracked) restore() error {
+	for {
+		if err := t.track(t.ctx); err == nil {
+			return nil
+		}
+		if err := t.presence.app.pause(t.ctx); err != nil {
+			return err
 		}
 	}
 }

@@ -173,7 +173,8 @@ func (s *Subscription) isOverfull() bool {
 // shift removes and returns the oldest message, if there is one.
 func (s *Subscription) shift() (m Message) {
 	if len(s.queue) > 0 {
-		m, s.queue[0] = s.queue[0], Message{}
+		m = s.queue[0]
+		s.queue[0] = Message{}
 		s.queue = s.queue[1:]
 		s.size -= m.body.Size()
 	}

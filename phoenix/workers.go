@@ -69,13 +69,14 @@ func (ps *PubSub) join(group gen.Atom) error {
 		return err
 	}
 	pid, err := n.Whereis(context.Background(), n.Name(), string(group))
-	if err == nil {
-		err = ps.app.scope.Join(group, pid)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		ps.workers[group] = struct{}{}
+	if err := ps.app.scope.Join(group, pid); err != nil {
+		return err
 	}
-	return err
+	ps.workers[group] = struct{}{}
+	return nil
 }
 
 // deliver queues a message for every subscription to its topic. It never blocks.
