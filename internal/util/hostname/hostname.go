@@ -61,7 +61,8 @@ func (r *Resolver) Lookup(ctx context.Context, host string) (addresses []string,
 	}
 	if r.Logger != nil {
 		r.logged.Do(func() {
-			r.Logger.Info("this machine's name doesn't resolve; using the loopback address for it", "host", host, "error", err)
+			r.Logger.Info("this machine's name doesn't resolve; using the loopback address for it",
+				"host", host, "error", err)
 		})
 	}
 	return []string{loopback}, true, nil
@@ -69,15 +70,20 @@ func (r *Resolver) Lookup(ctx context.Context, host string) (addresses []string,
 
 // Dial opens a TCP connection to "host:port" with [pace.Redial], and falls back to the loopback address as Lookup does.
 func (r *Resolver) Dial(ctx context.Context, address string) (net.Conn, error) {
-	if host, port, err := net.SplitHostPort(address); err == nil && r.isOwn(host) {
-		looking, cancel := context.WithTimeout(ctx, lookupTime)
-		defer cancel()
-		if _, fallback, _ := r.Lookup(looking, host); fallback {
-			slow := looking.Err() != nil // the name may yet resolve, to the only address on which the peer listens
-			if conn, err := pace.Redial(ctx, "tcp", net.JoinHostPort(loopback, port)); err == nil || !slow {
-				return conn, err
-			}
-		}
+	host, port, err := net.SplitHostPort(address)
+	if err != nil || !r.isOwn(host) {
+		return pace.Redial(ctx, "tcp", address)
 	}
-	return pace.Redial(ctx, "tcp", address)
+	looking, cancel := context.WithTimeout(ctx, lookupTime)
+	defer cancel()
+	_, fallback, _ := r.Lookup(looking, host)
+	if !fallback {
+		return pace.Redial(ctx, "tcp", address)
+	}
+	lookupTimedOut := looking.Err() != nil
+	conn, err := pace.Redial(ctx, "tcp", net.JoinHostPort(loopback, port))
+	if err != nil && lookupTimedOut { // the name may yet resolve, to the only address on which the peer listens
+		return pace.Redial(ctx, "tcp", address)
+	}
+	return conn, err
 }

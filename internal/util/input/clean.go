@@ -31,7 +31,8 @@ func strip(text string) string {
 }
 
 // quoted matches a value in any of the quotation marks that programming languages and word processors use.
-var quoted = lazy.Regexp("^(?:\"([^\"]*)\"|'([^']*)'|`([^`]*)`|“([^“]*)”|„([^„]*)“|‘([^‘]*)’|<<([^<]*)>>)$")
+var quoted = lazy.Regexp("^(?:\"([^\"]*)\"|'([^']*)'|`([^`]*)`|" +
+	"“([^“]*)”|„([^„]*)“|‘([^‘]*)’|<<([^<]*)>>)$")
 
 // Unquote removes a pair of quotes around a value.
 func Unquote(text string) string {

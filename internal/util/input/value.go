@@ -196,8 +196,8 @@ var hostProblem = Explain(
 	`^$`, "the host is missing",
 	`[^!-~]`, "a host can't contain spaces, control characters or non-ASCII letters",
 	`[][]`, "write an IPv6 address without brackets",
-	`^[^:]*:[^:]*$`, "a node name can't include a port: remove it, or use the file strategy and write the address after the name: "+
-		"app@db1 db1:9100",
+	`^[^:]*:[^:]*$`, "a node name can't include a port: remove it, "+
+		"or use the file strategy and write the address after the name: app@db1 db1:9100",
 )
 
 // notInHost matches the characters that a host can't contain. "%" is only allowed in an address, such as fe80::1%eth0.

@@ -30,15 +30,21 @@ func groupLimit(groups string, read readFunc) int64 {
 			continue
 		}
 		for _, m := range mounts(string(mountInfo), isV2) {
-			for dir := m.relative(group); ; dir = path.Dir(dir) {
-				limit = min(limit, limitIn(path.Join(m.dir, dir), isV2, read))
-				if dir == "/" {
-					break
-				}
-			}
+			limit = min(limit, m.lowestLimit(group, isV2, read))
 		}
 	}
 	return limit
+}
+
+// lowestLimit returns the lowest limit of a group and of those of its ancestors that are visible in the mount.
+func (m mount) lowestLimit(group string, isV2 bool, read readFunc) int64 {
+	limit := int64(math.MaxInt64)
+	for dir := m.relative(group); ; dir = path.Dir(dir) {
+		limit = min(limit, limitIn(path.Join(m.dir, dir), isV2, read))
+		if dir == "/" {
+			return limit
+		}
+	}
 }
 
 // hasMemory reports whether a comma-separated list contains the memory controller.

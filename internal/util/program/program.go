@@ -64,25 +64,18 @@ func (p Program) Output(ctx context.Context, limit int) ([]byte, error) {
 // run runs the program, and returns the last part of its standard error. If stdout is nil, that includes the standard output.
 func (p Program) run(ctx context.Context, stdout io.Writer) (string, error) {
 	if p.Timeout > 0 {
-		timed, cancel := context.WithTimeoutCause(ctx, p.Timeout, fmt.Errorf("%w: killed after %v", ErrTimeout, p.Timeout))
+		cause := fmt.Errorf("%w: killed after %v", ErrTimeout, p.Timeout)
+		timed, cancel := context.WithTimeoutCause(ctx, p.Timeout, cause)
 		defer cancel()
 		ctx = timed
 	}
 	var message tail
-	cmd := exec.CommandContext(ctx, p.Command[0], p.Command[1:]...)
-	cmd.Dir = p.Dir
-	cmd.Env = p.Env
-	cmd.Stdin = p.Stdin
-	cmd.Stdout = stdout
+	cmd := p.command(ctx)
 	cmd.Stderr = &message
-	cmd.WaitDelay = waitDelay
-	if p.Env == nil {
-		cmd.Env = Environ()
-	}
+	cmd.Stdout = stdout
 	if stdout == nil {
 		cmd.Stdout = &message
 	}
-	ownGroup(cmd)
 	startReaper()
 	err := cmd.Run()
 	if errors.Is(err, exec.ErrWaitDelay) {
@@ -97,6 +90,20 @@ func (p Program) run(ctx context.Context, stdout io.Writer) (string, error) {
 		err = cause
 	}
 	return message.String(), describe(err, message.String())
+}
+
+// command returns the command for p, without its outputs.
+func (p Program) command(ctx context.Context) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, p.Command[0], p.Command[1:]...)
+	cmd.Dir = p.Dir
+	cmd.Env = p.Env
+	if p.Env == nil {
+		cmd.Env = Environ()
+	}
+	cmd.Stdin = p.Stdin
+	cmd.WaitDelay = waitDelay
+	ownGroup(cmd)
+	return cmd
 }
 
 // describe adds the program's output to err, or a hint if there was no output.
@@ -157,7 +164,8 @@ func PrivateVariables() []string {
 		"NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID", "LISTEN_FDS", "LISTEN_PID", "LISTEN_FDNAMES",
 	}
 	for _, pair := range os.Environ() {
-		if name, _, _ := strings.Cut(pair, "="); strings.HasPrefix(name, "GONODE_APP_") { // application-defined settings
+		name, _, _ := strings.Cut(pair, "=")
+		if strings.HasPrefix(name, "GONODE_APP_") { // application-defined settings
 			private = append(private, name)
 		}
 	}

@@ -84,7 +84,11 @@ func (w *logWorker) handle() {
 
 // Enabled implements slog.Handler.
 func (h handler) Enabled(ctx context.Context, level slog.Level) (enabled bool) {
-	h.check("Enabled", Recover(func() error { enabled = h.Handler.Enabled(ctx, level); return nil }))
+	err := Recover(func() error {
+		enabled = h.Handler.Enabled(ctx, level)
+		return nil
+	})
+	h.check("Enabled", err)
 	return enabled
 }
 
@@ -158,7 +162,11 @@ func (h handler) WithGroup(name string) slog.Handler {
 
 func (h handler) derive(method string, f func() slog.Handler) slog.Handler {
 	next := h
-	h.check(method, Recover(func() error { next.Handler = f(); return nil }))
+	err := Recover(func() error {
+		next.Handler = f()
+		return nil
+	})
+	h.check(method, err)
 	return next
 }
 

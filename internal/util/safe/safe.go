@@ -73,7 +73,8 @@ type Hang struct {
 
 // Error implements error.
 func (h *Hang) Error() string {
-	return fmt.Sprintf("it has not returned after %v, and is blocked at %v", h.Limit.Round(time.Millisecond), h.Stack.Origin())
+	return fmt.Sprintf("it has not returned after %v, and is blocked at %v",
+		h.Limit.Round(time.Millisecond), h.Stack.Origin())
 }
 
 // Timeout returns true, like the errors that package net returns when a deadline is exceeded.

@@ -58,9 +58,10 @@ var here = reflect.TypeFor[Stack]().PkgPath()
 // Origin returns the innermost call in the program's own code or, if there is none, in one of its dependencies.
 func (s Stack) Origin() Frame {
 	var best Frame
-	for worst, i := outside, 0; i < len(s); i++ {
-		if where := place(s[i].Function, modules()); where < worst {
-			worst, best = where, s[i]
+	bestPlace := outside
+	for _, f := range s {
+		if where := place(f.Function, modules()); where < bestPlace {
+			best, bestPlace = f, where
 		}
 	}
 	if best.Function == "" && len(s) > 0 {

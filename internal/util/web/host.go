@@ -15,7 +15,8 @@ func CheckHost(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		local, _ := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
 		if local != nil && local.IP.IsLoopback() && !isLocalhostOrIP(r.Host) {
-			WriteText(w, http.StatusMisdirectedRequest, "unexpected host "+strconv.Quote(r.Host)+": use localhost or an IP address\n")
+			text := "unexpected host " + strconv.Quote(r.Host) + ": use localhost or an IP address\n"
+			WriteText(w, http.StatusMisdirectedRequest, text)
 			return
 		}
 		w.Header().Set("X-Content-Type-Options", "nosniff")

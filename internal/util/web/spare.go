@@ -59,7 +59,8 @@ func (l *spareListener) acceptWaiting() net.Conn {
 		return nil
 	}
 	l.warn.Do(func() {
-		l.logger.Warn("no file descriptors left", "hint", "raise the limit (ulimit -n, or LimitNOFILE in systemd) well above the number of nodes")
+		l.logger.Warn("no file descriptors left",
+			"hint", "raise the limit (ulimit -n, or LimitNOFILE in systemd) well above the number of nodes")
 	})
 	last := len(l.spare) - 1
 	l.spare[last].Close()
@@ -106,7 +107,8 @@ func (l *spareListener) Close() error {
 	for _, file := range l.spare {
 		file.Close()
 	}
-	l.spare, l.closed = nil, true
+	l.spare = nil
+	l.closed = true
 	return l.Listener.Close()
 }
 

@@ -38,18 +38,8 @@ func DialUnix(ctx context.Context, path string) (net.Conn, error) {
 // socket in a temporary directory and moves it after setting the permissions, so that nobody else can connect in
 // between.
 func ListenUnix(path string) (net.Listener, error) {
-	if info, err := os.Lstat(path); err == nil {
-		if info.Mode().Type() != fs.ModeSocket {
-			return nil, errors.New("the file exists and is not a socket")
-		}
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		defer cancel()
-		if c, err := DialUnix(ctx, path); err == nil {
-			c.Close()
-			return nil, errors.New("another process is using the socket")
-		} else if !syserr.Is(err, syscall.ECONNREFUSED) {
-			return nil, fmt.Errorf("another process may be using the socket: %w", err)
-		}
+	if err := checkReplaceable(path); err != nil {
+		return nil, err
 	}
 	dir, err := os.MkdirTemp(filepath.Dir(path), ".g")
 	if err != nil {
@@ -67,6 +57,28 @@ func ListenUnix(path string) (net.Listener, error) {
 		return nil, err
 	}
 	return &unixListener{ln, path}, nil
+}
+
+// checkReplaceable returns an error if path exists and is anything but a stale socket.
+func checkReplaceable(path string) error {
+	info, err := os.Lstat(path)
+	if err != nil {
+		return nil // if the path is unusable, creating the socket fails
+	}
+	if info.Mode().Type() != fs.ModeSocket {
+		return errors.New("the file exists and is not a socket")
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	conn, err := DialUnix(ctx, path)
+	if err == nil {
+		conn.Close()
+		return errors.New("another process is using the socket")
+	}
+	if !syserr.Is(err, syscall.ECONNREFUSED) {
+		return fmt.Errorf("another process may be using the socket: %w", err)
+	}
+	return nil
 }
 
 // unixListener is a listener whose socket was moved to path. Close removes the socket.
