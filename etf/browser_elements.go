@@ -3,7 +3,6 @@ package etf
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 )
@@ -111,7 +110,8 @@ func (t jsonTable) rowsOf(terms Map) (keys []any) {
 			}
 		}
 		taken[best] = true
-		keys, positions = append(keys, best), append(positions, i)
+		keys = append(keys, best)
+		positions = append(positions, i)
 	}
 	if len(taken) < len(terms) {
 		return positions
@@ -122,16 +122,18 @@ func (t jsonTable) rowsOf(terms Map) (keys []any) {
 // filterMovedElements filters a collection that has no key of its own. Its JSON is a table that is cleared with it.
 func (p jsonPart) filterMovedElements(term, shown any) any {
 	var tables []any
-	for i, m := range partsOf(shown) {
-		_, isArray := m.value.([]any)
-		isOutermostTable := i == 0 && isArray && hasObjects(shown)
+	members := slices.DeleteFunc(partsOf(shown), func(m jsonMember) bool { return m.key == "" })
+	if _, isArray := shown.([]any); isArray && hasRow[map[string]any](shown) {
+		members = append(members, jsonMember{value: shown})
+	}
+	for _, m := range members {
 		isCleared := func(changed any) bool { return p.value.Kind() == reflect.Array || reflect.DeepEqual(changed, m.value) }
-		if (m.key != "" || isOutermostTable) && len(tableOf(m.value)) == p.value.Len() && p.changesAt(m.key, isCleared) {
+		if len(tableOf(m.value)) == p.value.Len() && p.changesAt(m.key, isCleared) {
 			tables = append(tables, m.value)
 		}
 	}
 	if len(tables) > 1 { // no single column of values can stand for the elements
-		tables = slices.DeleteFunc(tables, func(table any) bool { return !hasObjects(table) })
+		tables = slices.DeleteFunc(tables, func(table any) bool { return !hasRow[map[string]any](table) })
 	}
 	if len(tables) == 0 {
 		return nil
@@ -140,15 +142,20 @@ func (p jsonPart) filterMovedElements(term, shown any) any {
 		x, y := fmt.Sprint(a), fmt.Sprint(b)
 		return cmp.Or(len(x)-len(y), cmp.Compare(x, y))
 	})
-	if !hasObjects(table) && !hasRowForEach(p.value, term, table) {
+	if !hasRow[map[string]any](table) && !hasRowForEach(p.value, term, table) {
 		return table // such as the prices of a slice's elements by name, or the names of a map's elements
 	}
 	return p.filterElements(term, table)
 }
 
-// hasObjects reports whether a row of a JSON array or object is an object.
-func hasObjects(shown any) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(tableOf(shown))), func(row any) bool { _, ok := row.(map[string]any); return ok })
+// hasRow reports whether a JSON array or object has a row of type T.
+func hasRow[T any](shown any) bool {
+	for _, row := range tableOf(shown) {
+		if _, ok := row.(T); ok {
+			return true
+		}
+	}
+	return false
 }
 
 // filterElements filters a slice, an array or a map. It judges each element by its own row, because MarshalJSON may hide a
@@ -161,9 +168,9 @@ func (p jsonPart) filterElements(term, shown any) any {
 	table := tableOf(shown)
 	list := make(List, len(elems))
 	for i, key := range table.rowsOf(terms) {
-		row, hasRow := table[key]
+		row, ok := table[key]
 		hidesKey := terms[i].Key != nil && !textsOf([]any{key, row}).contain(terms[i].Key)
-		if !hasRow || hidesKey {
+		if !ok || hidesKey {
 			return nil
 		}
 		if name, ok := key.(string); ok {
@@ -188,7 +195,7 @@ func hasExtraValues(term, shown any) bool {
 	groups := make(map[string]bool)
 	for _, m := range partsOf(shown) {
 		object, _ := m.value.(map[string]any)
-		hasArray := slices.ContainsFunc(slices.Collect(maps.Values(object)), func(v any) bool { _, ok := v.([]any); return ok })
+		hasArray := hasRow[[]any](object)
 		for key, value := range object {
 			groups[key] = true
 			if hasArray && len(tableOf(value)) == 0 {
@@ -196,11 +203,13 @@ func hasExtraValues(term, shown any) bool {
 			}
 		}
 	}
-	texts, used := textsOf(shown), make(jsonTexts)
+	texts := textsOf(shown)
+	used := make(jsonTexts)
 	return slices.ContainsFunc(leavesOf(term), func(leaf any) bool {
 		text, _ := scalarText(leaf)
 		used[text]++
-		return texts[text] > 0 && used[text] > texts[text] && (isBoolean(leaf) || !groups[text])
+		isGroup := groups[text] && !isBoolean(leaf)
+		return !isGroup && texts[text] > 0 && used[text] > texts[text]
 	})
 }
 
