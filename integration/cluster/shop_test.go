@@ -62,8 +62,12 @@ func (s *shop) start(name string) {
 	// No libcluster reconnects the nodes here, so global must not disconnect them.
 	b := s.cluster.Beam(name, func(o *beam.Options) { o.Args = []string{"-kernel", "prevent_overlapping_partitions", "false"} })
 	harness.Eval(s.t, b, "ok", `ok = application:load({application, shop, [{vsn, "1"}]}), application:start(shop)`)
-	for other := range s.nodes {
-		b.Eval(s.t, "net_kernel:connect_node('"+other+"@127.0.0.1')")
+	for _, other := range s.nodes {
+		select {
+		case <-other.Done():
+		default:
+			harness.EvalWithin(s.t, b, "true", "net_kernel:connect_node('%s')", other.Name())
+		}
 	}
 	s.nodes[name] = b
 }
