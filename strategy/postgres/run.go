@@ -24,6 +24,9 @@ const (
 	maxUnechoed = 3
 )
 
+// unnamedNode is the name that an Elixir application announces if it runs without distribution.
+const unnamedNode = "nonode@nohost"
+
 // Run implements [strategy.Strategy]. It sends a set when a new node announces itself, and when a node has
 // been silent for 20 seconds or four intervals, whichever is longer. If no node has announced itself after
 // the first interval, it sends an empty set.
@@ -88,6 +91,8 @@ type run struct {
 	unechoed int           // heartbeats sent since one of them last came back
 	pause    time.Duration // the delay before the last connection attempt
 	warned   bool          // an ignored notification has been logged
+
+	unnamedUntil time.Time // when the last heartbeat of a node without a name expires; zero if there is none
 }
 
 func (r *run) connect(ctx context.Context, receive func(*pgconn.Notification)) (*conn, error) {
@@ -172,6 +177,10 @@ func (r *run) heartbeat(ctx context.Context, c *conn) (err error) {
 		expired := r.nodes.Sweep(time.Now())
 		r.changed = r.changed || expired
 	}
+	if !r.unnamedUntil.IsZero() && time.Now().After(r.unnamedUntil) {
+		r.unnamedUntil = time.Time{}
+		r.changed = true
+	}
 	return nil
 }
 
@@ -195,7 +204,9 @@ func (r *run) receiveHeartbeat(name string) {
 		r.unechoed = 0
 		return
 	}
-	if name == "nonode@nohost" { // an Elixir application that runs without distribution
+	if name == unnamedNode {
+		r.changed = r.changed || r.unnamedUntil.IsZero()
+		r.unnamedUntil = time.Now().Add(r.lifetime)
 		return
 	}
 	added, fits := r.nodes.Put(name, struct{}{}, time.Now().Add(r.lifetime))
@@ -220,5 +231,9 @@ func (r *run) send(ctx context.Context) error {
 		r.answered = true
 	}
 	nodes := r.nodes.List(func(struct{}) string { return "notification from PostgreSQL" })
-	return strategy.Send(ctx, r.out, strategy.Set{Nodes: nodes, Partial: r.failure})
+	set := strategy.Set{Nodes: nodes, Partial: r.failure}
+	if !r.unnamedUntil.IsZero() {
+		set.Skipped = []strategy.Skipped{{Name: unnamedNode, Reason: "it runs without distribution: start it with a node name"}}
+	}
+	return strategy.Send(ctx, r.out, set)
 }

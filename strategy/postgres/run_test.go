@@ -298,9 +298,20 @@ func TestWorksIfServerAllowsOnlyOneConnection(t *testing.T) {
 	})
 }
 
+func TestNodeWithoutNameIsReportedAsSkipped(t *testing.T) {
+	simulate(t, visible, func(w *world) {
+		w.notify("nonode@nohost")
+		set := w.after(0)
+		require.Empty(t, set.Nodes)
+		require.Len(t, set.Skipped, 1)
+		require.Contains(t, set.Skipped[0].Reason, "without distribution")
+		require.Empty(t, w.after(time.Minute).Skipped)
+	})
+}
+
 func TestInvalidAndExcessNotificationsAreIgnored(t *testing.T) {
 	simulate(t, visible, func(w *world) {
-		w.notify("", channel, "a b@h", "a@h\n", "a@b@c", strings.Repeat("a", 7000)+"@h", "nonode@nohost", "go@h", "a@h")
+		w.notify("", channel, "a b@h", "a@h\n", "a@b@c", strings.Repeat("a", 7000)+"@h", "go@h", "a@h")
 		w.finds(0, "a@h")
 		require.Equal(t, 1, strings.Count(w.log.String(), "not a node name"))
 
