@@ -444,3 +444,23 @@ func (w *world) rollback(g *group) {
 	w.end(name, []Ending{"", GaveUp}[w.random.IntN(2)])
 	w.remove(name, g)
 }
+
+func TestListedNodeThatStaysDownAfterAShutdownIsBad(t *testing.T) {
+	for seed := range uint64(10) {
+		w := newWorld(listsNames, seed)
+		g := w.groups[0]
+		name := w.add(g)
+		w.wait(w.pick(time.Minute, 2*deployTime))
+
+		w.end(name, Stopped)
+		w.wait(deployTime / 2)
+		require.Empty(t, w.problems, "it may be restarting")
+		w.wait(deployTime)
+		require.Len(t, w.problems, 1, "seed %d", seed)
+		require.Equal(t, []string{name}, w.problems[0].Nodes)
+
+		w.remove(name, g)
+		w.wait(time.Minute)
+		require.Empty(t, w.problems, "discovery has dropped it")
+	}
+}

@@ -23,6 +23,8 @@ type Gone struct {
 	Unneeded bool      `json:"excused,omitempty"` // it isn't expected back
 
 	down application // set if the node was shut down, and its application has had no node for longer than a restart takes
+
+	listed bool // it was shut down and is overdue, and discovery still lists it by name
 }
 
 // member is what a Membership knows about a node name. It lasts across restarts of the node.
@@ -154,6 +156,7 @@ func (m *member) describe(now time.Time) Gone {
 	case now.Sub(m.left) < deployTime: // it may be restarting
 	case m.listed:
 		g.Overdue = true
+		g.listed = true
 	case m.added || m.hasStandIn:
 		g.Unneeded = true
 	default:

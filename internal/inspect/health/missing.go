@@ -125,7 +125,10 @@ func missingNode(name, why string, g Gone) Problem {
 		Run:   command("gonode doctor %s", name),
 		Gone:  g.Overdue,
 	}
-	if g.Ending == Stopped {
+	switch {
+	case g.listed:
+		p.Fix = "Start it again, or remove it from discovery if it is no longer needed."
+	case g.Ending == Stopped:
 		p.Level = Warn
 		p.Fix = "Start it again, or dismiss this warning if the node is no longer needed."
 	}
