@@ -196,8 +196,8 @@ func (f Flags) idRange() etf.IDRange {
 	switch {
 	case !f.IsBEAM():
 		return etf.AnyIDs
-	case f.Has(FlagMandatory25Digest): // OTP 25 has the same flags as OTP 26
-		return etf.IDsOfOTP26
+	case f.Has(FlagAltactSig):
+		return etf.IDsOfOTP28
 	}
 	return etf.IDsOfOTP25
 }

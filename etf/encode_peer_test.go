@@ -63,8 +63,8 @@ func TestEncodeReturnsIdentifiersThatPeerCanCreate(t *testing.T) {
 			accepted: []any{pid(former), ref(former)},
 			refused:  []any{pid(current), pid(0), ref(current), ref(0), port(1 << 28)},
 		},
-		"OTP 26": {
-			ids:      IDsOfOTP26,
+		"OTP 28": {
+			ids:      IDsOfOTP28,
 			accepted: []any{pid(former), ref(former), port(1<<60 - 1)},
 			refused:  []any{pid(current), ref(current), port(1 << 60)},
 		},

@@ -36,8 +36,8 @@ type IDRange uint8
 
 // The ranges of identifiers.
 const (
-	IDsOfOTP25 IDRange = iota // an Erlang node up to OTP 25
-	IDsOfOTP26                // an Erlang node of OTP 26 or later, which has larger ports
+	IDsOfOTP25 IDRange = iota // an Erlang node up to OTP 27, because the handshake doesn't tell OTP 25 from 26 and 27
+	IDsOfOTP28                // an Erlang node of OTP 28 or later, which has larger ports
 	AnyIDs                    // another implementation of the protocol, whose limits are unknown
 )
 
