@@ -25,7 +25,9 @@ import (
 func requireFinding(c *harness.Cluster, name, words string) (found health.Problem) {
 	c.T.Helper()
 	harness.Eventually(c.T, words, func() bool {
-		for _, found = range health.Find(examine(c, name)) {
+		cluster := examine(c, name)
+		cluster.Gaps = health.GapsAmong(cluster.Nodes) // like gonode doctor, which can't wait for a gap to last
+		for _, found = range health.Find(cluster) {
 			if strings.Contains(found.Text, words) {
 				return true
 			}
