@@ -10,7 +10,7 @@ import (
 )
 
 func TestReadmeQuotesMeasuredFigures(t *testing.T) {
-	rows := regexp.MustCompile(`(?m)(\| [\d,]+ )+\|$`).FindAllString(read(t, "README.md"), -1)
+	rows := regexp.MustCompile(`(?m)(\| [\d.,]+ \([\d.,–]+\) )+\|$`).FindAllString(read(t, "README.md"), -1)
 	require.NotEmpty(t, rows)
 	for _, row := range rows {
 		require.Contains(t, read(t, "docs/performance.md"), row)
