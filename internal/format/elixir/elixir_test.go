@@ -141,6 +141,12 @@ func TestMatch(t *testing.T) {
 	}
 }
 
+func TestParseAcceptsEscapedInterpolationAfterAHash(t *testing.T) {
+	term, err := Parse(`"#\#{a}"`)
+	require.NoError(t, err)
+	require.True(t, etf.Equal([]byte("##{a}"), term), Format(term))
+}
+
 // FuzzParse checks that a parsed term can be printed and parsed again.
 func FuzzParse(f *testing.F) {
 	for text := range terms {

@@ -339,7 +339,7 @@ var escape = lazy.Regexp(`(?s)\\(?:x([0-9a-fA-F]{1,2})|u([0-9a-fA-F]{4})|u\{([0-
 
 // unescape replaces escape sequences.
 func (p *parser) unescape(text string) string {
-	if strings.Contains(strings.ReplaceAll(text, `\#`, ""), "#{") {
+	if strings.Contains(strings.ReplaceAll(text, `\#`, " "), "#{") {
 		p.fail("a string can't have #{...} here")
 	}
 	return escape().ReplaceAllStringFunc(text, func(s string) string {
