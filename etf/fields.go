@@ -93,7 +93,7 @@ func (info *structInfo) checkFields() error {
 	if len(info.fields) > 0 || info.rest != nil {
 		return nil
 	}
-	if info.isTuple || info.module != "" { // the tag alone says what to send
+	if info.isTuple || info.module != "" { // the tag alone determines what is sent
 		return nil
 	}
 	if info.typ.NumField() > 0 {

@@ -216,7 +216,7 @@ func (r *Rules) probeAll(g, h *group, o *Orders) verdict {
 	return result
 }
 
-// probeUnknown has n probe those of the given nodes for which it has no result. It returns pending if there are any.
+// probeUnknown asks n to probe the given nodes that have no result yet. It returns pending if there are any.
 func (r *Rules) probeUnknown(n *node, to bitset.Set, o *Orders) verdict {
 	result := ready
 	var unknown []*node

@@ -36,7 +36,7 @@ type member struct {
 	listed  bool      // discovery lists it by name now
 	crashes []time.Time
 
-	applications []application // those that it has started, the main one first; nil for a shell
+	applications []application // the started applications, the main one first; nil for a shell
 	application  application   // the one that it is counted for
 
 	visitor     bool    // it is a job or a shell
