@@ -44,6 +44,7 @@ func TestBadDayReportsEachCauseOnce(t *testing.T) {
 		"replacement lacks library": (*shop).replacementLacksLibrary,
 		"lasting gap":               (*shop).lastingGap,
 		"callers give up":           (*shop).callersGiveUp,
+		"patient callers":           (*shop).patientCallers,
 	} {
 		tests[name] = func(t *testing.T) {
 			harness.OneReleaseAlone(t, func(_ *testing.T, c *harness.Cluster) { outage(newShop(c, prom)) })

@@ -52,7 +52,13 @@ func (p pager) events(t *testing.T, name string) (events []eventjson.Event) {
 func (p pager) check(t *testing.T, problems ...string) {
 	t.Helper()
 	var got, ids []string
+	levels := map[string]string{}
 	for _, e := range p.events(t, eventjson.Problem) {
+		hasWorsened := levels[e.ID] == health.Warn && e.Level == health.Bad
+		levels[e.ID] = e.Level
+		if hasWorsened { // it is the same incident
+			continue
+		}
 		// Whether a node that hangs is found silent before it is missing depends on the timing.
 		problem := strings.TrimSpace(strings.Replace(e.Problem, health.KindSilent, health.KindMissing, 1) + " " + e.Node)
 		isLoad := slices.Contains([]string{health.KindSilent, health.KindUnchecked, health.KindOverload}, e.Problem)

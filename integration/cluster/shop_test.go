@@ -15,6 +15,8 @@ import (
 
 	"gonode/integration/beam"
 	"gonode/integration/harness"
+	"gonode/internal/format/eventjson"
+	"gonode/internal/inspect/health"
 	"gonode/node"
 )
 
@@ -165,12 +167,13 @@ func (s *shop) goProgramCannotBoot() {
 	s.pagesForMissing("api", func() { s.cluster.Gonode(run) })
 }
 
-// callersGiveUp calls a service whose database has stopped responding. It passes on its context, so no queue builds up.
-func (s *shop) callersGiveUp() {
+const pricesAlert = "GonodeServiceProblem: Callers give up waiting for service prices on prices@127.0.0.1"
+
+// stuckPrices starts a service whose database has stopped responding. It passes on its context, so no queue builds up.
+func (s *shop) stuckPrices() (repair func()) {
 	s.list("shop1", "shop2", "prices")
 	prices := scrapedNode(s.cluster, s.prom, "prices")
 	repaired, repair := context.WithCancel(s.t.Context())
-	defer repair()
 	require.NoError(s.t, node.Serve(prices, "prices", func(ctx context.Context, _ int) (int, error) {
 		select {
 		case <-repaired.Done():
@@ -179,9 +182,30 @@ func (s *shop) callersGiveUp() {
 		return 0, ctx.Err()
 	}))
 	harness.Connect(s.t, prices, s.nodes["shop1"], s.nodes["shop2"])
+	return repair
+}
+
+func (s *shop) callersGiveUp() {
+	repair := s.stuckPrices()
 	harness.Eval(s.t, s.nodes["shop1"], "3", `length([spawn(fun Call() ->
 		catch gen_server:call({prices, 'prices@127.0.0.1'}, 1, 1000), timer:sleep(250), Call() end) || _ <- lists:seq(1, 3)])`)
-	s.pages("service prices@127.0.0.1", "GonodeServiceProblem: Callers give up waiting for service prices on prices@127.0.0.1", repair)
+	s.pages("service prices@127.0.0.1", pricesAlert, repair)
+}
+
+// patientCallers makes two calls a second with a long timeout, so that the callers pile up before the first gives up.
+func (s *shop) patientCallers() {
+	repair := s.stuckPrices()
+	harness.Eval(s.t, s.nodes["shop1"], "true", `is_pid(spawn(fun Call() ->
+		spawn(fun() -> catch gen_server:call({prices, 'prices@127.0.0.1'}, 1, 45000) end), timer:sleep(500), Call() end))`)
+	s.prom.fires(s.t, pricesAlert)
+	repair()
+	s.prom.clears(s.t, pricesAlert)
+	s.pager.check(s.t, "service prices@127.0.0.1", "waiting shop1@127.0.0.1")
+	for _, e := range s.pager.events(s.t, eventjson.Problem) {
+		if e.Problem == health.KindWaiting {
+			require.Equal(s.t, health.Warn, e.Level, "the callers have no incident of their own")
+		}
+	}
 }
 
 // visitorsAndDrainingNode runs a job and a shell that end with halt, and replaces a node in the way that Kubernetes and

@@ -36,7 +36,19 @@ func (t *tools) figures() contract.Figures {
 		Processes:  t.processCount(),
 		Services:   waitingServices(services),
 		Recent:     t.recentCalls(services),
+		Unfinished: unfinishedCalls(services),
 	}
+}
+
+// unfinishedCalls counts the running and queued calls of each service that has any.
+func unfinishedCalls(services map[string]node.CallStats) map[string]int64 {
+	counts := map[string]int64{}
+	for name, stats := range services {
+		if n := stats.Running + stats.Waiting; n > 0 {
+			counts[name] = int64(n)
+		}
+	}
+	return counts
 }
 
 // recentCalls returns the services and exported functions whose callers have recently given up, those with the largest

@@ -31,6 +31,9 @@ type Figures struct {
 	// Recent lists the services and exported functions whose callers have recently given up on a call. Older Go nodes don't
 	// send it.
 	Recent []RecentCalls
+
+	// Unfinished counts the running and queued calls of each service that has any. Older Go nodes don't send it.
+	Unfinished map[string]int64
 }
 
 // RecentCalls covers CallPeriods periods, each of the length CallPeriod.

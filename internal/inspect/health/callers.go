@@ -42,10 +42,7 @@ func (n *Node) stuckServices() (all []stuckService) {
 			all = append(all, stuckService{calls.Name, n.Name, calls.Callers})
 		}
 	}
-	for _, p := range n.Pulses {
-		if last.At.Sub(p.At) > aftermath {
-			continue
-		}
+	for _, p := range n.pulsesInAftermath() {
 		for _, calls := range p.Recent {
 			if _, isBad := outageOf(calls); isBad {
 				all = append(all, stuckService{calls.Name, n.Name, calls.Callers})
@@ -53,6 +50,12 @@ func (n *Node) stuckServices() (all []stuckService) {
 		}
 	}
 	return all
+}
+
+// pulsesInAftermath returns the pulses whose causes may still show at other nodes.
+func (n *Node) pulsesInAftermath() []Pulse {
+	last, _ := n.Latest()
+	return slices.DeleteFunc(slices.Clone(n.Pulses), func(p Pulse) bool { return last.At.Sub(p.At) > aftermath })
 }
 
 // callersOf returns the nodes that have recently given up on calls to a service.
@@ -99,15 +102,41 @@ func (v *view) serviceAwaitedBy(m Mailbox) *stuckService {
 		return nil
 	}
 	callee := m.Calls[len(m.Calls)-1].Name
-	// These are the names that a Sample has for a process on another node.
-	name, node, _ := strings.Cut(callee, " on ")
 	for _, s := range v.stuckServices() {
-		isMeant := name == s.name || name == "a process"
-		if isMeant && node == s.node {
+		if s.mayBe(callee) {
 			return &s
 		}
 	}
 	return nil
+}
+
+// mayBe reports whether callee, which is the name that a Sample has for a process, fits the service.
+func (s *stuckService) mayBe(callee string) bool {
+	return callee == s.name+" on "+s.node || callee == "a process on "+s.node
+}
+
+// serviceBlocking returns the service that the processes of b are calling. It returns nil unless a Go node confirms that
+// exactly one such service holds their calls.
+func (v *view) serviceBlocking(b *blockage) *stuckService {
+	_, node, _ := strings.Cut(b.target(), " on ")
+	n := v.byName[node]
+	if n == nil || n.Missing != "" || n.IsSilent() {
+		return nil
+	}
+	var found *stuckService
+	for _, p := range n.pulsesInAftermath() { // a blockage outlasts its cause by a sample or two
+		for name, calls := range p.Unfinished {
+			s := &stuckService{name: name, node: node}
+			if calls < fewCallers || !s.mayBe(b.target()) {
+				continue
+			}
+			if found != nil && found.name != name {
+				return nil
+			}
+			found = s
+		}
+	}
+	return found
 }
 
 // blame makes p a warning that points to its cause. It returns p unchanged if cause is nil.

@@ -3,6 +3,7 @@ package health
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"gonode/internal/format/contract"
@@ -12,7 +13,7 @@ var servicesRule = rule{
 	area:  "services",
 	kinds: []string{KindService},
 	needs: []Query{QueryPulse},
-	find:  perNode(services),
+	find:  services,
 	on:    func(n *Node) bool { return n.Foreign },
 }
 
@@ -26,26 +27,81 @@ const (
 	outageCalls   = 20
 )
 
-// services finds services of Go nodes that can't keep up with their queue, or whose callers nearly all give up.
-func services(v *view, n *Node) []Problem {
-	last, _ := n.Latest()
-	var found []Problem
+// services finds the services of Go nodes that fail their callers. It reports only the first symptom of each.
+func services(v *view) (found []Problem) {
 	reported := map[string]bool{}
+	for _, p := range slices.Concat(perNode(longQueues, abandonedCalls)(v), blockedCallers(v)) {
+		if id := p.ids()[0]; !reported[id] {
+			reported[id] = true
+			found = append(found, v.blame(p, v.causeOf(v.byName[p.Nodes[0]])))
+		}
+	}
+	return found
+}
+
+// longQueues finds services that can't keep up with their queue.
+func longQueues(v *view, n *Node) (found []Problem) {
+	last, _ := n.Latest()
 	for _, s := range last.Services {
 		if state := n.queueState(s); state != queueFine {
-			reported[s.Name] = true
 			found = append(found, v.queueProblem(n, s, state))
 		}
 	}
+	return found
+}
+
+// abandonedCalls finds services whose callers nearly all give up.
+func abandonedCalls(v *view, n *Node) (found []Problem) {
+	last, _ := n.Latest()
 	for _, calls := range last.Recent {
-		if sum, isBad := outageOf(calls); isBad && !reported[calls.Name] {
+		if sum, isBad := outageOf(calls); isBad {
 			found = append(found, v.givingUpProblem(n, calls.Name, sum))
 		}
 	}
-	for i := range found {
-		found[i] = v.blame(found[i], v.causeOf(n))
-	}
 	return found
+}
+
+// blockedCallers finds services for which the processes of other nodes are waiting. If their timeout is long, that shows
+// long before any of them gives up. The problems with level Bad come first.
+func blockedCallers(v *view) []Problem {
+	var bad, warnings []Problem
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if n.Missing != "" || n.Temporary || n.outcome(waitingRule.needs).State == Failed {
+			continue
+		}
+		for _, b := range n.blockages() {
+			s := v.serviceBlocking(&b)
+			if s == nil {
+				continue
+			}
+			last, _ := v.byName[s.node].Latest()
+			switch {
+			case b.level == Bad:
+				bad = append(bad, v.blockedCallersProblem(n, &b, s))
+			case b.level == Warn && slices.Contains(last.callersOf(s.name), n.Name):
+				// A blockage drops to Warn when its callers begin to time out. The incident must last until outageOf can tell.
+				warnings = append(warnings, v.blockedCallersProblem(n, &b, s))
+			}
+		}
+	}
+	return append(bad, warnings...)
+}
+
+func (v *view) blockedCallersProblem(callers *Node, b *blockage, s *stuckService) Problem {
+	return Problem{
+		Kind:    KindService,
+		about:   s.name,
+		Level:   b.level,
+		Nodes:   []string{s.node},
+		Service: s.name,
+		Text:    fmt.Sprintf("Service %s on %s keeps its callers waiting", s.name, v.short[s.node]),
+		many:    "have services that keep their callers waiting",
+		Note:    "callers wait",
+		Why: b.atLeast("At least ") + fmt.Sprintf("%s processes on %s are waiting for it. ", count(b.Count), v.short[callers.Name]) +
+			strings.TrimSpace(b.describe()),
+		Fix: "Check what the service depends on, such as a database.",
+	}
 }
 
 // outageOf reports whether callers have given up on nine in ten of the latest calls, and returns the sum of those calls. It

@@ -132,6 +132,16 @@ func TestStuckServiceOpensOneIncident(t *testing.T) {
 	longAgo := goService("go@h", "shop@h", outage)
 	longAgo.Pulses[2].Recent = nil
 	longAgo.Pulses[2].At = now.Add(2 * aftermath)
+	busy := func(services ...string) Node {
+		return healthyNode("go@h", eachPulse(func(_ int, p *Pulse) {
+			p.Unfinished = map[string]int64{}
+			for _, name := range services {
+				p.Unfinished[name] = 80
+			}
+		}))
+	}
+	shell := waitingFor("prices on go@h")
+	shell.Temporary = true
 
 	for name, tt := range map[string]struct {
 		nodes []Node
@@ -148,6 +158,11 @@ func TestStuckServiceOpensOneIncident(t *testing.T) {
 		"it ended long ago":           {[]Node{longAgo, failing("shop@h")}, []string{"errors shop@h"}},
 		"it never became an outage":   {[]Node{goService("go@h", "shop@h", periods(12, 1, 1)), failing("shop@h")}, []string{"errors shop@h"}},
 		"errors of another node":      {[]Node{stuck, failing("mail@h")}, []string{"errors mail@h", "service go@h"}},
+		"callers haven't given up":    {[]Node{busy("prices"), waitingFor("prices on go@h")}, []string{"service go@h"}},
+		"they wait for its pid":       {[]Node{busy("prices"), waitingFor("a process on go@h")}, []string{"service go@h"}},
+		"the pid is ambiguous":        {[]Node{busy("prices", "stock"), waitingFor("a process on go@h")}, []string{"waiting shop@h"}},
+		"their calls don't arrive":    {[]Node{busy("stock"), waitingFor("prices on go@h")}, []string{"waiting shop@h"}},
+		"a shell waits":               {[]Node{busy("prices"), shell}, nil},
 		"waiting for something else":  {[]Node{stuck, waitingFor("repo")}, []string{"waiting shop@h", "service go@h"}},
 		"a crash with another reason": {[]Node{stuck, restarting("badarg")}, []string{"restarts shop@h", "service go@h"}},
 		"services call each other":    {[]Node{goService("api@h", "go@h", outage), goService("go@h", "api@h", outage)}, []string{"service api@h", "service go@h"}},
@@ -160,4 +175,47 @@ func TestStuckServiceOpensOneIncident(t *testing.T) {
 		}
 		require.Equal(t, tt.want, got, name)
 	}
+}
+
+// TestPatientCallersCauseOneIncident follows an outage of a service whose callers wait for a long time before they give up.
+func TestPatientCallersCauseOneIncident(t *testing.T) {
+	cluster := func(waiting, stayed int64, history ...[]contract.Period) Cluster {
+		service := goService("go@h", "shop@h", history...)
+		for i := range service.Pulses {
+			service.Pulses[i].Unfinished = map[string]int64{"prices": waiting}
+			if history == nil {
+				service.Pulses[i].Recent = nil
+			}
+		}
+		group := WaitingGroup{Mailbox: Mailbox{Calls: []Mailbox{{Name: "prices on go@h"}}}, Place: "shop:buy/1", Count: waiting, Stayed: stayed}
+		s := Sample{Groups: []WaitingGroup{group}}
+		return Cluster{Nodes: []Node{service, healthyNode("shop@h", sampled(s, s, s))}}
+	}
+	recovered := cluster(80, 80)
+	recovered.Nodes[0].Pulses[2].Unfinished = nil
+
+	var journal Journal
+	var events []string
+	for _, step := range []struct {
+		name    string
+		cluster Cluster
+	}{
+		{"a few wait", cluster(20, 20)},
+		{"many wait", cluster(80, 80)},
+		{"the first give up", cluster(80, 76, periods(1, 4, 4))},
+		{"all give up", cluster(80, 76, periods(5, 20, 20))},
+		{"the samples are older than the recovery", recovered},
+		{"nobody waits", cluster(0, 0)},
+	} {
+		begun, ended := journal.Track(now, Find(step.cluster))
+		for _, incident := range begun {
+			events = append(events, step.name+": "+incident.Level+" "+incident.Kind)
+		}
+		for _, incident := range ended {
+			events = append(events, step.name+": solved "+incident.Kind)
+		}
+	}
+	require.ElementsMatch(t, []string{
+		"a few wait: warn waiting", "many wait: bad service", "nobody waits: solved service", "nobody waits: solved waiting",
+	}, events)
 }

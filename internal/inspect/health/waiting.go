@@ -363,7 +363,8 @@ func waiting(v *view, n *Node) (found []Problem) {
 		if b.level == "" || b.isInFile() || n.isQueuedInMailbox(&b) {
 			continue
 		}
-		found = append(found, v.blame(v.waitingProblem(n, &b), v.serviceAwaitedBy(b.Mailbox)))
+		cause := cmp.Or(v.serviceAwaitedBy(b.Mailbox), v.serviceBlocking(&b))
+		found = append(found, v.blame(v.waitingProblem(n, &b), cause))
 	}
 	return found
 }

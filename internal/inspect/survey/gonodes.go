@@ -59,6 +59,7 @@ func queryGoNode(ctx context.Context, call evaluate.Call) (result goNode) {
 		Memory:     f.Memory,
 		Services:   f.Services,
 		Recent:     f.Recent,
+		Unfinished: f.Unfinished,
 	}
 	return result
 }
