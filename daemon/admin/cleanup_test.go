@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"sync/atomic"
 	"testing"
@@ -78,10 +79,13 @@ func TestPingerForgetsDisconnectedNodes(t *testing.T) {
 }
 
 func TestFailedStartClosesItsListeners(t *testing.T) {
-	socket := filepath.Join(t.TempDir(), "s")
+	dir, err := os.MkdirTemp("", "g") // keep the name short, because Unix socket paths have a length limit
+	require.NoError(t, err)
+	defer os.RemoveAll(dir)
+	socket := filepath.Join(dir, "s")
 	s := New(start(t, "a", freeport.Get()), Config{Listen: []string{"unix:" + socket, "no address"}})
 	require.ErrorContains(t, s.Start(), "no address")
-	_, err := net.Dial("unix", socket)
+	_, err = net.Dial("unix", socket)
 	require.Error(t, err)
 }
 
