@@ -185,6 +185,7 @@ func TestSecondNodeWithSameNameTakesOverUnlessYieldIsSet(t *testing.T) {
 	onNetwork(t, func(t *testing.T, w *network) {
 		b, first := w.start("b@h"), w.start("a@h")
 		first.connect("b@h")
+		synctest.Wait() // until b has the connection too
 		yielding := w.start("a@h", func(cfg *peers.Config) { cfg.Yield = true })
 		_, err := yielding.Connect(t.Context(), "b@h", true)
 		require.ErrorContains(t, err, "already connected")
@@ -205,6 +206,7 @@ func TestPeerCanConnectInboundBetweenDialAttempts(t *testing.T) {
 	onNetwork(t, func(t *testing.T, w *network) {
 		b, first := w.start("b@h"), w.start("z@h")
 		first.connect("b@h")
+		synctest.Wait() // until b has the connection too
 		second := w.start("z@h", func(cfg *peers.Config) { cfg.Yield = true })
 		connected := make(chan *peers.Conn)
 		go func() { connected <- second.connect("b@h") }() // exits once connected
