@@ -150,7 +150,13 @@ func TestSimilarAtomsAreNotConfused(t *testing.T) {
 // The same message is sent three times. The second and third frames are equal, and smaller than the first, which filled the
 // atom cache.
 func TestCachedAtomsShrinkFrame(t *testing.T) {
-	for _, atom := range []string{"hello", strings.Repeat("é", 255)} {
+	// Slots are random, and an atom that shares its slot with a node's name is sent as text.
+	taken := map[uint16]bool{atomSlot(pidA(1).Node): true, atomSlot(pidB(2).Node): true}
+	for _, prefix := range []string{"hello", strings.Repeat("é", 254)} {
+		atom := prefix + "a"
+		for letter := 'b'; taken[atomSlot(gen.Atom(atom))]; letter++ {
+			atom = prefix + string(letter)
+		}
 		h := newHalf(t, Visible, Config{})
 		var frames [3][]byte
 		for i := range frames {
