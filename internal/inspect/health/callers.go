@@ -52,7 +52,7 @@ func (n *Node) stuckServices() (all []stuckService) {
 	return all
 }
 
-// pulsesInAftermath returns the pulses whose causes may still show at other nodes.
+// pulsesInAftermath returns the pulses that are at most aftermath older than the latest one.
 func (n *Node) pulsesInAftermath() []Pulse {
 	last, _ := n.Latest()
 	return slices.DeleteFunc(slices.Clone(n.Pulses), func(p Pulse) bool { return last.At.Sub(p.At) > aftermath })
@@ -110,13 +110,13 @@ func (v *view) serviceAwaitedBy(m Mailbox) *stuckService {
 	return nil
 }
 
-// mayBe reports whether callee, which is the name that a Sample has for a process, fits the service.
+// mayBe reports whether the service could be the process that a Sample names as callee. A pid matches any service on its node.
 func (s *stuckService) mayBe(callee string) bool {
 	return callee == s.name+" on "+s.node || callee == "a process on "+s.node
 }
 
-// serviceBlocking returns the service that the processes of b are calling. It returns nil unless a Go node confirms that
-// exactly one such service holds their calls.
+// serviceBlocking returns the service that the processes of b are calling. It returns nil unless exactly one
+// matching service has several unfinished calls.
 func (v *view) serviceBlocking(b *blockage) *stuckService {
 	_, node, _ := strings.Cut(b.target(), " on ")
 	n := v.byName[node]

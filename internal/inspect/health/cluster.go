@@ -105,7 +105,7 @@ type Pulse struct {
 	Services []contract.Calls `json:"services,omitempty"` // the services of a Go node that have waiting calls
 
 	Recent     []contract.RecentCalls `json:"-"` // the services of a Go node whose callers have recently given up
-	Unfinished map[string]int64       `json:"-"` // the number of running and queued calls, by service of a Go node
+	Unfinished map[string]int64       `json:"-"` // the number of running and queued calls of each Go service
 }
 
 // Usage is the current use of a resource, and its limit.

@@ -61,8 +61,8 @@ func abandonedCalls(v *view, n *Node) (found []Problem) {
 	return found
 }
 
-// blockedCallers finds services for which the processes of other nodes are waiting. If their timeout is long, that shows
-// long before any of them gives up. The problems with level Bad come first.
+// blockedCallers finds services that keep processes on other nodes waiting. Callers with a long timeout pile up well before
+// any of them gives up. Bad problems are returned before warnings.
 func blockedCallers(v *view) []Problem {
 	var bad, warnings []Problem
 	for i := range v.Nodes {
@@ -80,7 +80,8 @@ func blockedCallers(v *view) []Problem {
 			case b.level == Bad:
 				bad = append(bad, v.blockedCallersProblem(n, &b, s))
 			case b.level == Warn && slices.Contains(last.callersOf(s.name), n.Name):
-				// A blockage drops to Warn when its callers begin to time out. The incident must last until outageOf can tell.
+				// A blockage drops to Warn when its callers begin to time out. This keeps the incident open until
+				// outageOf detects the outage.
 				warnings = append(warnings, v.blockedCallersProblem(n, &b, s))
 			}
 		}
