@@ -114,6 +114,11 @@ func TestCommandsAndDaemonWorkWithForeignNode(t *testing.T) {
 	withForeignNodes(t, func(t *testing.T, c *harness.Cluster, peer *foreignNode) {
 		a := c.Beam("a")
 		harness.Eval(t, a, "true", "net_kernel:connect_node('%s')", foreignName)
+		// A suspended process makes doctor look for congested connections, which must not send anything to the peer.
+		harness.Eval(t, a, "ok", `Parent = self(),
+			Sleep = fun() -> receive after infinity -> ok end end,
+			spawn(fun() -> erlang:suspend_process(spawn(Sleep)), Parent ! suspended, Sleep() end),
+			receive suspended -> ok end`)
 		operator := c.RunWithHTTP()
 		peer.subscribe("go@127.0.0.1")
 

@@ -360,9 +360,7 @@ func startFaultyNodes(c *harness.Cluster) (want []string) {
 	harness.EvalWithin(t, db1, "['db1@127.0.0.1']", "mnesia:system_info(running_db_nodes)")
 	harness.Eval(t, db1, "pong", "net_adm:ping('db2@127.0.0.1')")
 
-	require.NoError(t, nodes["stuck1"].Stop())
-	harness.Eval(t, db1, "ok", `Data = binary:copy(<<1>>, 1000000),
-		[spawn(fun() -> [{x, 'stuck1@127.0.0.1'} ! Data || _ <- lists:seq(1, 100)] end) || _ <- lists:seq(1, 8)], ok`)
+	congest(t, db1, nodes["stuck1"])
 	return append(want,
 		"Mnesia is split: ",
 		"db3@127.0.0.1 is missing",

@@ -183,6 +183,26 @@ func TestOpenCommandDistinguishesShutdownFromCrash(t *testing.T) {
 	})
 }
 
+// congest connects two nodes, stops the receiver, and starts processes that send to it until they are suspended.
+func congest(t *testing.T, sender, receiver *beam.Node) {
+	t.Helper()
+	harness.Eval(t, sender, "pong", "net_adm:ping('%s')", receiver.Name())
+	require.NoError(t, receiver.Stop())
+	harness.Eval(t, sender, "ok", `Data = binary:copy(<<1>>, 1000000),
+		[spawn(fun() -> [{x, '%s'} ! Data || _ <- lists:seq(1, 100)] end) || _ <- lists:seq(1, 8)], ok`, receiver.Name())
+}
+
+func TestCongestedConnectionToHiddenNodeIsReported(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		hidden := func(o *beam.Options) { o.Hidden = true }
+		congest(t, c.Beam("shop"), c.Beam("stuck", hidden))
+		requireReports(c, "the survey", []string{"shop can't send to stuck fast enough"}, func() string {
+			return report(health.Find(examine(c, "shop")))
+		})
+	})
+}
+
 // The test covers a congested connection, an expiring certificate and an unreadable certificate.
 func TestTLSDistributionProblemsAreReported(t *testing.T) {
 	needs.Long(t)
@@ -195,10 +215,7 @@ func TestTLSDistributionProblemsAreReported(t *testing.T) {
 		}
 		secure := harness.OverTLS(harness.Optfile(ca, options, options+", {verify, verify_none}"))
 		shop, stuck := c.Beam("shop", secure), c.Beam("stuck", secure)
-		harness.Eval(t, shop, "pong", "net_adm:ping('stuck@127.0.0.1')")
-		require.NoError(t, stuck.Stop())
-		harness.Eval(t, shop, "ok", `Data = binary:copy(<<1>>, 1000000),
-			[spawn(fun() -> [{x, 'stuck@127.0.0.1'} ! Data || _ <- lists:seq(1, 100)] end) || _ <- lists:seq(1, 8)], ok`)
+		congest(t, shop, stuck)
 		c.Inspector = c.GoNode("look", harness.Quietly, harness.WithCert(ca, cert), func(cfg *node.Config) { cfg.Hidden = true })
 		requireReports(c, "the survey", []string{"shop can't send to stuck fast enough", "The certificate of shop expires in 3 days"}, func() string {
 			return report(health.Find(examine(c, "shop")))

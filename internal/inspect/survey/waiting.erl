@@ -68,10 +68,18 @@ end,
 
 %%% Connections
 
+%% Returns true if a connection is known to have no unsent data. Only a port tells that. Transports
+%% such as TLS have a process as their controller.
+IsDrained = fun(Controller) ->
+    is_port(Controller) andalso erlang:port_info(Controller, queue_size) =:= {queue_size, 0}
+end,
+
 %% A send with nosuspend fails if the connection's buffer is full, for any transport. Otherwise the
-%% peer drops the message, because the name isn't registered.
-IsBlocked = fun(Node) ->
-    erlang:send({gonode_nobody, Node}, probe, [nosuspend, noconnect]) =:= nosuspend
+%% message is delivered. Erlang drops it, because the name isn't registered, but a C node passes it
+%% to its program. A drained connection therefore isn't probed.
+IsBlocked = fun({Node, Controller}) ->
+    not IsDrained(Controller) andalso
+        erlang:send({gonode_nobody, Node}, probe, [nosuspend, noconnect]) =:= nosuspend
 end,
 
 BlockedLinks = fun() ->
@@ -80,8 +88,8 @@ BlockedLinks = fun() ->
         0 ->
             [];
         Senders ->
-            Blocked = lists:filter(IsBlocked, nodes(connected)),
-            [#{node => Name(Node), waiting => Senders} || Node <- Blocked]
+            Blocked = lists:filter(IsBlocked, erlang:system_info(dist_ctrl)),
+            [#{node => Name(Node), waiting => Senders} || {Node, _} <- Blocked]
     end
 end,
 
