@@ -7,7 +7,7 @@ import (
 	"image"
 	"image/png"
 	"path/filepath"
-	"regexp"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -55,14 +55,18 @@ func TestSubscribeExampleReportsJoinsAndLeaves(t *testing.T) {
 		subscribe.Prints("up +shop@127.0.0.1")
 		loadExample(t, shop, "subscribe/subscriber.erl")
 		harness.Eval(t, shop, "true", "is_pid(subscriber:start('subscribe@127.0.0.1'))")
+		// Each step waits for the subscriber, because an event that is still on its way may arrive after 'DOWN'.
+		subscriberPrints := func(line string) {
+			harness.Eventually(t, "the Erlang process has printed "+line, func() bool { return strings.Contains(shop.Log(), line) })
+		}
 		other := c.Beam("other")
 		subscribe.Prints("up +other@127.0.0.1")
+		subscriberPrints("up other@127.0.0.1")
 		other.Kill()
 		subscribe.Prints("down +other@127.0.0.1 connection_closed")
+		subscriberPrints("down other@127.0.0.1")
 		subscribe.Stop(syscall.SIGTERM)
-		harness.Eventually(t, "the Erlang process has printed the events", func() bool {
-			return regexp.MustCompile(`(?s)up other@127.0.0.1.*down other@127.0.0.1.*the Go node is gone`).MatchString(shop.Log())
-		})
+		subscriberPrints("the Go node is gone")
 	})
 }
 
