@@ -12,6 +12,8 @@ if [ $# = 0 ]; then
   # The namespaces have no network, so download everything first. Go's test cache doesn't know about them either.
   integration/otp.sh --any > /dev/null
   $GO list -e -test -deps ./... ./integration/... > /dev/null
+  # A test collects the licenses of the modules that the command needs on other systems.
+  for system in darwin windows; do GOOS=$system $GO list -deps ./cmd/gonode > /dev/null; done
   export GOPROXY="file://$($GO env GOMODCACHE)/cache/download" GOSUMDB=off
   set -- make test GO="$GO" GOTEST="${GOTEST:-$GO test} -count=1"
 fi
