@@ -68,18 +68,24 @@ end,
 
 %%% Connections
 
-%% Returns true if a connection is known to have no unsent data. Only a port tells that. Transports
-%% such as TLS have a process as their controller.
+%% Returns true if a connection's port has no unsent data. With transports such as TLS, the
+%% controller is a process, which doesn't report that.
 IsDrained = fun(Controller) ->
     is_port(Controller) andalso erlang:port_info(Controller, queue_size) =:= {queue_size, 0}
 end,
 
 %% A send with nosuspend fails if the connection's buffer is full, for any transport. Otherwise the
-%% message is delivered. Erlang drops it, because the name isn't registered, but a C node passes it
-%% to its program. A drained connection therefore isn't probed.
-IsBlocked = fun({Node, Controller}) ->
-    not IsDrained(Controller) andalso
-        erlang:send({gonode_nobody, Node}, probe, [nosuspend, noconnect]) =:= nosuspend
+%% message is delivered, and Erlang drops it because the name isn't registered.
+IsBlocked = fun(Node) ->
+    erlang:send({gonode_nobody, Node}, probe, [nosuspend, noconnect]) =:= nosuspend
+end,
+
+%% C and Java nodes, which are hidden, would pass the probe to their program. Hidden nodes are
+%% therefore probed only if they have fallen behind. Visible nodes are always probed, because
+%% senders can fill the buffer even while the port keeps up.
+NodesToProbe = fun() ->
+    Drained = [Node || {Node, Controller} <- erlang:system_info(dist_ctrl), IsDrained(Controller)],
+    nodes(visible) ++ (nodes(hidden) -- Drained)
 end,
 
 BlockedLinks = fun() ->
@@ -88,8 +94,8 @@ BlockedLinks = fun() ->
         0 ->
             [];
         Senders ->
-            Blocked = lists:filter(IsBlocked, erlang:system_info(dist_ctrl)),
-            [#{node => Name(Node), waiting => Senders} || {Node, _} <- Blocked]
+            Blocked = lists:filter(IsBlocked, NodesToProbe()),
+            [#{node => Name(Node), waiting => Senders} || Node <- Blocked]
     end
 end,
 
