@@ -206,7 +206,7 @@ func TestCongestedConnectionToHiddenNodeIsReported(t *testing.T) {
 // The receiver and the network keep up, but the senders fill the connection's buffer faster than its port can empty it.
 func TestFloodedConnectionIsReported(t *testing.T) {
 	needs.Long(t)
-	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.OneReleaseAlone(t, func(t *testing.T, c *harness.Cluster) {
 		twoSchedulers := func(o *beam.Options) { o.Args = []string{"+S", "2:2"} }
 		shop, sink := c.Beam("shop", twoSchedulers), c.Beam("sink")
 		harness.Eval(t, shop, "pong", "net_adm:ping('%s')", sink.Name())
