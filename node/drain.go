@@ -26,10 +26,9 @@ import (
 // that they pass on to local services. It returns a context error if ctx is done first, or one second after
 // Config.DrainTime has elapsed.
 //
-// What a function sends from its own goroutine always counts as passed on. So does any other local cast that arrives while
-// awaited work is in progress, for up to ten steps from service to service. The exception is a service that keeps receiving
-// casts while older ones are still queued: it may be overloaded, so its own work doesn't count. If no other work explains
-// a cast to such a service, Drain doesn't wait for further casts to it until it has caught up.
+// What a function sends from its own goroutine always counts as passed on. Drain can't tell where other local casts come
+// from, so it waits for them only in the first two steps from service to service, and not if their receiver keeps falling
+// behind. To be sure that work finishes, use a call instead of a cast.
 //
 // Anything that arrives later is still handled, but Drain doesn't wait for it, and Shutdown logs a warning for each service
 // whose work it discards. Shutdown does wait for local casts that were sent between Drain and Shutdown. Neither waits for

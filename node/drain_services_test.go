@@ -345,3 +345,39 @@ func TestDrainEndsIfSteadyWorkOverlaps(t *testing.T) {
 		require.Less(t, a.stop(t), reportTime+20*recordTime)
 	})
 }
+
+// Each consumer casts its next job while the job of the other one is in progress.
+func TestQueueConsumersProlongDrainByFewJobs(t *testing.T) {
+	const jobTime = 3 * time.Second
+	withAudited(t, "methods", time.Minute, func(t *testing.T, a *auditedNode) {
+		for _, name := range []string{"mail", "invoices"} {
+			work := func(ctx context.Context) { pace.Sleep(ctx, jobTime) }
+			require.NoError(t, node.ServeMethods(a.Node, name, node.Methods{"work": work}))
+			a.castEvery(jobTime+20*time.Millisecond, gen.Atom(name))
+			time.Sleep(jobTime / 2)
+		}
+		time.Sleep(jobTime)
+		require.Less(t, a.stop(t), 3*jobTime)
+	})
+}
+
+func TestDrainWaitsForExportedFunctionOfDisconnectedCaller(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, caller := nodetest.Start(t), nodetest.Start(t)
+		var saved atomic.Bool
+		require.NoError(t, n.Export("ledger", "save", func(ctx context.Context) {
+			<-ctx.Done()
+			time.Sleep(6 * time.Second)
+			saved.Store(true)
+		}))
+		go caller.RPC(t.Context(), n.Name(), "ledger", "save", nil) // exits when the connection closes
+		synctest.Wait()
+		require.NoError(t, caller.Shutdown(t.Context()))
+		synctest.Wait()
+		require.Zero(t, n.Stats().Calls, "the call no longer counts toward MaxCalls")
+
+		require.NoError(t, n.Drain(t.Context()))
+		require.True(t, saved.Load())
+		require.Zero(t, n.Stats().Calls)
+	})
+}

@@ -25,7 +25,7 @@ import (
 // Arguments are decoded with [etf.Unmarshal] and results are encoded with [etf.Marshal]. If the first parameter is a
 // context.Context, it is canceled when the caller cancels the call, exits or disconnects. If the last result is a
 // non-nil error, the caller receives {error, Text}, or {error, Reason} for an *etf.Error. A process that was spawned to
-// run the function exits with that reason.
+// run the function exits with that reason. [Node.Drain] waits for a call even if the caller's node has disconnected.
 //
 // If an erpc call times out before the caller's node has received the pid of the new process, that node does
 // not cancel the call, so the context is not canceled. Give a function that could run indefinitely a deadline

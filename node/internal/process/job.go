@@ -21,11 +21,13 @@ type Job struct {
 
 	table   *Table
 	conn    *peers.Conn     // the caller's connection; set by Run
-	ctx     context.Context // canceled when the Job exits
+	ctx     context.Context // see abandon
 	cancel  context.CancelFunc
 	isRPC   bool // see Jobs.New
 	awaited bool // Drain waits for the Job
-	once    sync.Once
+
+	ended    sync.Once
+	canceled sync.Once
 
 	function atomic.Pointer[string]    // see SetFunction
 	receive  atomic.Pointer[func(any)] // see OnMessage
@@ -151,16 +153,23 @@ func (j *Job) Discard(reason gen.Atom) {
 func (j *Job) End(reason error) { j.end(reason, (*peers.Conn).Post) }
 
 func (j *Job) end(reason error, send func(*peers.Conn, *dist.Signal) error) {
-	j.once.Do(func() {
-		j.cancel()
+	j.ended.Do(func() {
+		j.abandon()
 		j.table.Remove(j.PID)
-		j.table.Jobs.mu.Lock()
-		j.table.Jobs.running--
-		j.table.Jobs.mu.Unlock()
 		if j.awaited {
 			defer j.table.Drainer.calls.Add(-1)
 		}
 		j.table.Relations.ended(j.PID, reason, send)
+	})
+}
+
+// abandon cancels the function's context, and frees the Job's place among MaxJobs. Drain still waits for the Job to end.
+func (j *Job) abandon() {
+	j.canceled.Do(func() {
+		j.cancel()
+		j.table.Jobs.mu.Lock()
+		defer j.table.Jobs.mu.Unlock()
+		j.table.Jobs.running--
 	})
 }
 

@@ -166,21 +166,24 @@ func (rs *Relations) removeInbound(mon *inboundMonitor) {
 // Lost implements peers.Dependent. A gen_server call needs no help here, because its Inbound is a dependent too.
 func (mon *inboundMonitor) Lost(error) {
 	mon.owner.removeInbound(mon)
-	if mon.fromSpawn {
-		mon.cancelRPC()
+	if j := mon.rpcJob(); j != nil && mon.fromSpawn {
+		j.abandon()
 	}
 }
 
-// cancelRPC ends the monitored process if it runs an RPC, because nobody is waiting for the result anymore.
-func (mon *inboundMonitor) cancelRPC() {
+// rpcJob returns the monitored process if it runs an RPC, and otherwise nil.
+func (mon *inboundMonitor) rpcJob() *Job {
 	if j := mon.owner.table.job(mon.target); j != nil && j.isRPC {
-		j.End(gen.TerminateReasonKill)
+		return j
 	}
+	return nil
 }
 
 // cancelCall cancels the call, if any, that used this monitor.
 func (mon *inboundMonitor) cancelCall() {
-	mon.cancelRPC()
+	if j := mon.rpcJob(); j != nil { // nobody is waiting for the result anymore
+		j.End(gen.TerminateReasonKill)
+	}
 	if in := mon.call.Load(); in != nil {
 		in.Lost(nil)
 	}

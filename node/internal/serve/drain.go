@@ -17,8 +17,9 @@ const (
 	earlier   round = 0 // arrived before the drain
 	meanwhile round = 1 // arrived while the drain was waiting for the earlier round
 
-	// lastRound ends the drain if steady senders take turns, so that some work is always running.
-	lastRound = meanwhile + 10
+	// lastRound ends the drain if steady senders take turns, so that some work is always running. Each round
+	// can then take as long as one of their jobs.
+	lastRound = meanwhile + 2
 	late      = lastRound + 1
 )
 
