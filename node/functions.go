@@ -36,7 +36,7 @@ import (
 // and readers. If fn takes or returns one, Export logs a warning, and every call to fn raises {notsup, Text}.
 //
 // Other nodes cannot run arbitrary code on a Go node. Apart from the exported functions, they can call a few
-// built-in ones, which need no permission. These return the node's name, peers and tick time, look up
+// built-in ones, which need no permission. These return the node's name, peers, topologies and tick time, look up
 // processes and exported functions, describe services, and subscribe to events (see Config.EventNames).
 func (n *Node) Export(module, function string, fn any) error {
 	err := n.exports.Add(module, function, n.withoutStreams(module+":"+function, fn))
@@ -101,7 +101,7 @@ func (n *Node) exportBuiltins() error {
 		"net_kernel": {
 			"get_net_ticktime": func() int64 { return int64(time.Duration(n.tickTime.Load()).Seconds()) },
 		},
-		contract.Module: {contract.Func: n.services.Describe},
+		contract.Module: {contract.Func: n.services.Describe, contract.TopologiesFunc: n.topologiesOfPeers},
 	} {
 		for name, fn := range functions {
 			if err := n.builtins.Add(module, name, fn); err != nil {
@@ -181,6 +181,22 @@ func (n *Node) visibleNodes() []gen.Atom {
 		}
 	}
 	return names
+}
+
+// topologiesOfPeers implements contract.TopologiesFunc.
+func (n *Node) topologiesOfPeers() map[string][]string {
+	topologies := map[string][]string{}
+	for _, status := range n.engine.Status() {
+		if n.peers.Conn(gen.Atom(status.Node)) == nil {
+			continue
+		}
+		for _, want := range status.Wants {
+			if want.Source != "mesh" {
+				topologies[status.Node] = append(topologies[status.Node], want.Source)
+			}
+		}
+	}
+	return topologies
 }
 
 // runExported runs an exported function if the caller has permission, and passes the outcome to done.

@@ -2,6 +2,10 @@ package contract
 
 import "time"
 
+// TopologiesFunc names the function in the Erlang module gonode that maps a Go node's peers to the names of the topologies
+// that list them.
+const TopologiesFunc = "topologies"
+
 // FiguresFunc and TopFunc name the functions in the Erlang module gonode that report a Go node's statistics. They are
 // available if the program uses package daemon.
 const (

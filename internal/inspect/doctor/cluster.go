@@ -69,6 +69,8 @@ func (d *Doctor) mesh(ctx context.Context, c health.Cluster, via map[string]*sur
 	case len(unchecked) > 0:
 		found = append(found, note("mesh", strings.Join(unchecked, " "), health.KindUnchecked,
 			"the connections weren't checked, because the queries didn't complete"))
+	case len(c.Gaps) == 0 && health.HasSeparateClusters(c.Nodes):
+		found = append(found, ok("mesh", "", "the nodes of each topology are connected to each other: "+strings.Join(checked, " ")))
 	case len(c.Gaps) == 0 && len(checked) > 0:
 		found = append(found, ok("mesh", "", describeFullMesh(checked)))
 	}

@@ -15,6 +15,8 @@ import (
 	"gonode/node"
 	"gonode/node/nodetest"
 	"gonode/node/observe"
+	"gonode/strategy"
+	"gonode/strategy/epmd"
 )
 
 func named(name string) func(*node.Config) { return func(c *node.Config) { c.Name = name } }
@@ -102,4 +104,19 @@ func TestOtherProgramOnPortOfEPMDIsAWarning(t *testing.T) {
 	f := d.localEPMD(t.Context())
 	require.Equal(t, LevelWarn, f.Level)
 	require.Contains(t, f.Text, "timed out")
+}
+
+func TestSeparateTopologiesNeedNoConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var topologies []strategy.Source
+		for _, name := range []string{"shop", "jobs"} {
+			n := nodetest.Start(t, func(c *node.Config) { c.MeshInterval = -1 })
+			topologies = append(topologies, strategy.Source{Name: name, Strategy: &epmd.Strategy{Nodes: []string{n.Name()}}})
+		}
+		seed := nodetest.Start(t, func(c *node.Config) { c.Topologies = topologies })
+		require.NoError(t, seed.Discovery().WaitMembers(t.Context(), 2))
+		lines, found := examine(t, 20*time.Second, seed.Name())
+		require.Equal(t, "ok mesh", lines[0])
+		require.Contains(t, found[0].Text, "the nodes of each topology")
+	})
 }

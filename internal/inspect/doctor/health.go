@@ -39,7 +39,7 @@ func (d *Doctor) surveyCluster(ctx context.Context, from *node.Node, targets []s
 		}
 	}
 	slices.SortFunc(all.Nodes, func(a, b health.Node) int { return strings.Compare(a.Name, b.Name) })
-	all.Gaps = health.GapsAmong(all.Nodes)
+	all.Gaps = health.GapsAmong(all.Nodes, targets...)
 	return all, via
 }
 

@@ -165,7 +165,7 @@ func (v *view) coverage(r *rule) (c coverage) {
 // summary describes which nodes are responding, and what was checked on them.
 func (v *view) summary(areas []string) string {
 	var erlang, goNodes, hidden, foreign int64
-	isComplete := len(v.Gaps) == 0
+	isComplete := len(v.Gaps) == 0 && !HasSeparateClusters(v.Nodes)
 	for _, n := range v.connected {
 		switch _, responded := n.Latest(); {
 		case n.Hidden:

@@ -66,6 +66,8 @@ type Node struct {
 	Sees   []string  `json:"sees,omitempty"` // the visible nodes that it is connected to
 	SeenAt time.Time `json:"-"`              // when Sees was requested, by our clock
 
+	Lists Topologies `json:"-"` // the peers that the topologies of a Go node list
+
 	Outcomes map[Query]Outcome `json:"outcomes,omitempty"` // has an entry for each query that has run
 
 	Pulses  []Pulse  `json:"pulses,omitempty"` // oldest first; Samples and Errors have the same order

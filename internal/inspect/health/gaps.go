@@ -28,15 +28,28 @@ const (
 type GapTracker struct {
 	since   map[[2]string]time.Time // when the first node began to report that it isn't connected to the second
 	lasting []Gap
+
+	// A node keeps its topologies for as long as it stays, so that a cluster of several topologies can't split unnoticed.
+	topologies Topologies
 }
 
 // Update records the latest connections of the nodes. It ignores nodes that are shutting down or have -connect_all false,
 // and only trusts a list of peers if it was made after both nodes had time to connect.
-func (t *GapTracker) Update(nodes []Node) {
+func (t *GapTracker) Update(nodes []Node, current Topologies) {
+	topologies := Topologies{}
+	for _, n := range nodes {
+		topologies.add(n.Name, t.topologies[n.Name])
+		topologies.add(n.Name, current[n.Name])
+	}
+	t.topologies = topologies
+
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return !n.shouldConnectToAll() })
 	before := t.since
 	t.since = map[[2]string]time.Time{}
 	t.lasting = gapsAmong(nodes, func(n, other *Node) bool {
+		if topologies.areSeparate(n.Name, other.Name) {
+			return false
+		}
 		if !n.isSettledAt(n.SeenAt) || !other.isSettledAt(n.SeenAt) {
 			return false
 		}
@@ -68,8 +81,17 @@ func (n *Node) isSettledAt(t time.Time) bool {
 	return t.Sub(n.started()) >= settleTime && t.Sub(n.Since) >= settleTime
 }
 
-// GapsAmong returns the gaps between the visible nodes that have reported their connections.
-func GapsAmong(nodes []Node) []Gap { return gapsAmong(nodes, func(_, _ *Node) bool { return true }) }
+// GapsAmong returns the gaps between the visible nodes that have reported their connections. targets are the nodes that the
+// user has asked about, which should be connected to each other whatever their topologies.
+func GapsAmong(nodes []Node, targets ...string) []Gap {
+	topologies := TopologiesOf(nodes)
+	return gapsAmong(nodes, func(n, other *Node) bool {
+		if !topologies.areSeparate(n.Name, other.Name) {
+			return true
+		}
+		return slices.Contains(targets, n.Name) && slices.Contains(targets, other.Name)
+	})
+}
 
 // gapsAmong implements GapsAmong. It calls shouldSee if n's list of peers lacks other, to learn whether that counts.
 func gapsAmong(nodes []Node, shouldSee func(n, other *Node) bool) []Gap {

@@ -67,7 +67,7 @@ func TestOnlyListsFromAfterBothJoinsShowGap(t *testing.T) {
 			gaps.Update([]Node{
 				healthyNode("old@h", func(n *Node) { n.SeenAt = now.Add(c.old + later) }),
 				healthyNode("new@h", aged(-c.started), func(n *Node) { n.Since, n.SeenAt = now.Add(c.since), now.Add(c.new+later) }),
-			})
+			}, nil)
 		}
 		require.Len(t, gaps.Gaps(), c.want, "%+v", c)
 	}
@@ -84,7 +84,7 @@ func TestGapMustLast(t *testing.T) {
 					n.Sees = []string{"a@h", "b@h"}
 				}
 			}
-			gaps.Update([]Node{healthyNode("a@h", sees), healthyNode("b@h", sees)})
+			gaps.Update([]Node{healthyNode("a@h", sees), healthyNode("b@h", sees)}, nil)
 		}
 		require.Len(t, gaps.Gaps(), want, pulses)
 	}

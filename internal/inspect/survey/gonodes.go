@@ -23,6 +23,8 @@ type goNode struct {
 	scan  *health.Scan  // contains only net_ticktime; nil if the node didn't respond
 	pulse *health.Pulse // nil if the node doesn't use package observe
 
+	lists health.Topologies // nil if the node didn't report them
+
 	program  string  // the import path of its main package
 	sentinel gen.PID // see goEndingJob; zero if the node has no such process
 }
@@ -34,6 +36,7 @@ func queryGoNode(ctx context.Context, call evaluate.Call) (result goNode) {
 	}
 	result.scan = &health.Scan{}
 	_ = call(ctx, "net_kernel", "get_net_ticktime", &result.scan.Settings.TickTime)
+	_ = call(ctx, contract.Module, contract.TopologiesFunc, &result.lists) // older versions lack this function
 	// Every Go node has the event server, unless it was renamed, but only ProgramProcess reveals a failure.
 	for _, name := range []gen.Atom{contract.ProgramProcess, eventServer} {
 		if call(ctx, "erlang", "whereis", &result.sentinel, name) == nil { // the atom undefined isn't a pid, so it is an error

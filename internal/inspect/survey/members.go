@@ -33,14 +33,15 @@ func (s *Survey) pulse(ctx context.Context) {
 	defer s.mu.Unlock()
 	s.lastPulse = time.Now()
 	s.updateMembership()
-	var peerNodes []health.Node
+	var all, peerNodes []health.Node
 	for name, n := range s.nodes {
 		s.history.Add(&n.Node)
+		all = append(all, n.Node)
 		if name != s.cfg.Node.Name() { // our own node may be hidden, so its missing connections aren't gaps
 			peerNodes = append(peerNodes, n.Node)
 		}
 	}
-	s.gaps.Update(peerNodes)
+	s.gaps.Update(peerNodes, health.TopologiesOf(all))
 	s.history.Forget(s.lastPulse)
 }
 

@@ -131,6 +131,7 @@ func (n *member) storeGo(r *response) {
 	n.Foreign = true
 	n.recordResponse(r.begin, r.goNode.sees)
 	n.Scan = r.goNode.scan
+	n.Lists = r.goNode.lists
 	n.Program = cmp.Or(r.goNode.program, n.Program)
 	n.sentinel = cmp.Or(r.goNode.sentinel, n.sentinel)
 	if r.goNode.pulse != nil {

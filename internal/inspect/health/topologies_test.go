@@ -1,0 +1,63 @@
+package health
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// partitioned returns a Go node, and Erlang nodes that are connected to it and within their group, as in "a b|c".
+func partitioned(groups string, lists Topologies, now time.Time) []Node {
+	nodes := []Node{{Name: "go", Foreign: true, Scan: &Scan{}, Lists: lists}}
+	for group := range strings.SplitSeq(groups, "|") {
+		names := strings.Fields(group)
+		nodes[0].Sees = append(nodes[0].Sees, names...)
+		for i, name := range names {
+			sees := slices.Concat(names[:i], names[i+1:], []string{"go"})
+			nodes = append(nodes, Node{Name: name, Scan: &Scan{}, Sees: sees, SeenAt: now})
+		}
+	}
+	return nodes
+}
+
+func TestOnlyNodesOfOneTopologyNeedConnection(t *testing.T) {
+	seeds := Topologies{"a": {"shop"}, "c": {"jobs"}, "go": {"shop", "jobs"}}
+	all := Topologies{"a": {"shop"}, "b": {"shop"}, "c": {"jobs"}}
+	between := func(a, b string) []Gap { return []Gap{{Nodes: []string{a}, Others: []string{b}}} }
+	for name, test := range map[string]struct {
+		groups  string
+		lists   Topologies
+		targets []string
+		want    []Gap
+	}{
+		"two clusters":          {groups: "a b|c", lists: all},
+		"only seeds are listed": {groups: "a b|c d", lists: seeds},
+		"one cluster has split": {groups: "a|b|c", lists: all, want: between("a", "b")},
+		"cut off from the seed": {groups: "a|b", lists: seeds, want: between("a", "b")},
+		"no topologies":         {groups: "a|c", want: between("a", "c")},
+		"the user names both":   {groups: "a|c", lists: all, targets: []string{"a", "c"}, want: between("a", "c")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			require.ElementsMatch(t, test.want, GapsAmong(partitioned(test.groups, test.lists, time.Now()), test.targets...))
+		})
+	}
+}
+
+func TestSplitOfCombinedTopologiesIsReported(t *testing.T) {
+	var tracker GapTracker
+	now := time.Now()
+	gapsAfter := func(groups string) []Gap {
+		for range 2 {
+			now = now.Add(time.Minute)
+			nodes := partitioned(groups, Topologies{"a": {"east"}, "b": {"west"}}, now)
+			tracker.Update(nodes, TopologiesOf(nodes))
+		}
+		return tracker.Gaps()
+	}
+	require.Empty(t, gapsAfter("a|b"))
+	require.Empty(t, gapsAfter("a b"))
+	require.Len(t, gapsAfter("a|b"), 1)
+}
