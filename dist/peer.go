@@ -155,6 +155,10 @@ const (
 	FlagNativeRecords      Flags = 1 << 38
 )
 
+// FlagVisitor is gonode's own flag, which other kinds of nodes ignore. A hidden node sets it when it connects, to say that
+// it is a short-lived tool and no member of the cluster. The bit is far above those that OTP uses.
+const FlagVisitor Flags = 1 << 57
+
 const (
 	// Mandatory contains the flags a peer must have set. All releases since OTP 23 set them.
 	Mandatory = FlagExtendedReferences | FlagExtendedPidsPorts | FlagUTF8Atoms | FlagNewFunTags | FlagBigCreation

@@ -40,8 +40,8 @@ func Problems() Option {
 }
 
 // Visitors also subscribes to the NodeUp and NodeDown events of visitors. A visitor is a short-lived hidden
-// node that asked this node to assign it a name. Examples are health checks that run gonode ping, most other
-// gonode commands, and Erlang nodes started with -sname undefined.
+// node that asked this node to assign it a name, or that sets node.Config.Visits. Examples are gonode's commands,
+// and Erlang nodes started with -sname undefined. A command with --name is no visitor on the nodes that it is given.
 func Visitors() Option {
 	return func(s *Subscription) { s.visitors = true }
 }

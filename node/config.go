@@ -45,6 +45,11 @@ type Config struct {
 	// by other nodes, so Name, Hidden, Listen, Listener and EPMD are ignored.
 	NamedBy string
 
+	// Visits, if set, reports whether this node connects to a peer as a visitor, for which a Go node runs no hooks; see
+	// [events.Visitors]. It is meant for hidden nodes that inspect a cluster, and has no effect on a visible node. It may
+	// be called concurrently.
+	Visits func(peer string) bool
+
 	// Yield controls what happens when a peer is already connected to a node with this node's name. By
 	// default, the new connection replaces the old one, as in Erlang, because the old connection usually
 	// belongs to a previous run of this node. If Yield is true, the old connection is kept and Connect

@@ -202,6 +202,7 @@ func (n *Node) startProcesses(context.Context) (err error) {
 		SetupTime:     n.cfg.SetupTime,
 		MaxHandshakes: n.cfg.MaxHandshakes,
 		Yield:         n.cfg.Yield,
+		Visits:        n.cfg.Visits,
 		MaxOpen:       n.cfg.maxRelations,
 		TLS:           n.tls,
 		Logger:        n.log,

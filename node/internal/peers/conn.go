@@ -138,8 +138,13 @@ func (c *Conn) LacksRPC() bool {
 	return wire != nil && !wire.Peer().Flags.IsBEAM()
 }
 
-// Visitor reports whether this node assigned the peer's name; see dynamicName.
-func (c *Conn) Visitor() bool { return c.Inbound && c.Hello().Flags.Has(dist.FlagNameMe) }
+// Visitor reports whether the peer is a short-lived hidden node: it has either said so, or asked this node for a name.
+func (c *Conn) Visitor() bool {
+	return c.hasDynamicName() || c.Hidden() && c.Hello().Flags.Has(dist.FlagVisitor)
+}
+
+// hasDynamicName reports whether this node assigned the peer's name; see dynamicName.
+func (c *Conn) hasDynamicName() bool { return c.Inbound && c.Hello().Flags.Has(dist.FlagNameMe) }
 
 // Stats returns the counters of the connection.
 func (c *Conn) Stats() dist.Stats {

@@ -10,6 +10,7 @@ import (
 
 	"ergo.services/ergo/gen"
 
+	"gonode/dist"
 	"gonode/dist/handshake"
 	"gonode/internal/util/pace"
 	"gonode/internal/util/syserr"
@@ -151,6 +152,9 @@ func (ps *Peers) initiate(name gen.Atom, a *attempt, nc net.Conn) error {
 			})
 			return insist && !a.nameConflict
 		},
+	}
+	if ps.cfg.Visits != nil && ps.cfg.Visits(string(name)) {
+		i.Self.Flags |= dist.FlagVisitor
 	}
 	result, err := i.Handshake(a.ctx, nc)
 	if err != nil {

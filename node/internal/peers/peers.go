@@ -33,9 +33,12 @@ type Config struct {
 	Yield         bool          // don't take over a peer's connection to another node with the same name
 	TLS           *tlsdist.TLS  // secures inbound connections; nil if they aren't encrypted
 	Conn          dist.Config   // configures all connections
-	Logger        *slog.Logger
-	ChangeLevel   slog.Leveler // the level for logging that a peer is up or down; nil means slog.LevelInfo
-	Processes     Processes
+
+	// Visits reports whether to connect to a peer as a visitor. It may be nil.
+	Visits      func(peer string) bool
+	Logger      *slog.Logger
+	ChangeLevel slog.Leveler // the level for logging that a peer is up or down; nil means slog.LevelInfo
+	Processes   Processes
 
 	// Greeting is sent to every visible peer before any other signal.
 	Greeting *dist.Signal
@@ -258,7 +261,7 @@ func (ps *Peers) run(c *Conn, wire *dist.Conn) {
 		p.gone()
 		p.conn = nil
 	})
-	if c.Visitor() {
+	if c.hasDynamicName() {
 		ps.releaseDynamicName(&dynamicName{name: c.Name, creation: c.Hello().Creation})
 	}
 	close(c.gone)

@@ -107,7 +107,7 @@ func (f *watchFlags) watchNodes(ctx context.Context, a *cli.App, targets []strin
 			return err
 		}
 	}
-	cfg, err := f.Config(a, time.Minute)
+	cfg, err := f.Config(a, time.Minute, targets...)
 	if err != nil {
 		return err
 	}

@@ -202,7 +202,7 @@ func checkPaths(ctx context.Context, a *cli.App, d *doctor.Doctor, targets []str
 
 // checkCluster starts a hidden node, and uses it to check the cluster of the reached nodes.
 func (f *doctorFlags) checkCluster(ctx context.Context, a *cli.App, d *doctor.Doctor, reached reachedNodes) ([]doctor.Finding, error) {
-	cfg, err := f.Config(a, f.timeout)
+	cfg, err := f.Config(a, f.timeout, reached.names...)
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -50,8 +51,9 @@ func (f *Flags) Add(fs *pflag.FlagSet, usage string) {
 	})
 }
 
-// Config returns the configuration of the hidden node. Each attempt to connect may take as long as timeout.
-func (f *Flags) Config(a *cli.App, timeout time.Duration) (node.Config, error) {
+// Config returns the configuration of the hidden node. Each attempt to connect may take as long as timeout. The node is
+// a visitor everywhere, except that --name introduces it to the targets as an ordinary hidden node.
+func (f *Flags) Config(a *cli.App, timeout time.Duration, targets ...string) (node.Config, error) {
 	cookie, err := f.Cookie.Load(a)
 	if err != nil {
 		return node.Config{}, err
@@ -68,6 +70,7 @@ func (f *Flags) Config(a *cli.App, timeout time.Duration) (node.Config, error) {
 		Cookie:     cookie,
 		TLS:        f.TLS.Files,
 		Hidden:     true,
+		Visits:     func(peer string) bool { return f.Name == "" || !slices.Contains(targets, peer) },
 		Listen:     "127.0.0.1:0", // loopback is enough, because this node only makes outgoing connections
 		EPMD:       epmd.None,
 		EPMDPort:   f.Port.Port,
@@ -202,7 +205,7 @@ func (f *Flags) openNamed(ctx context.Context, a *cli.App, target string, timeou
 
 // open connects to target, but looks up its address under the node name given in the "at" argument.
 func (f *Flags) open(ctx context.Context, a *cli.App, target, at string, timeout time.Duration) (Target, error) {
-	cfg, err := f.Config(a, timeout)
+	cfg, err := f.Config(a, timeout, target)
 	if err != nil {
 		return Target{}, err
 	}
