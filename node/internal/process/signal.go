@@ -11,7 +11,7 @@ import (
 )
 
 // Signal handles a signal to a local process. It runs in the receive loop of the connection and never blocks. It
-// responds to monitors, links and spawn requests immediately (see "Receiver duties" in docs/protocol.md).
+// responds to monitors, links and spawn requests immediately (see "Receiver duties" in package dist).
 func (t *Table) Signal(c *peers.Conn, sig *dist.Signal) error {
 	switch sig.Kind {
 	case dist.KindSend:
