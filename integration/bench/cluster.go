@@ -46,8 +46,11 @@ type peer struct {
 
 // start starts a peer. name is "port", "grpc", "grpcbatch", a node name, or WAY:NODE. WAY selects how the node is called,
 // and is passed to gonode_bench.erl as {Way, Node}. If a node's name ends in "delay", the driver sets delay_send on its
-// connection to that node.
+// connection to that node. The other nodes can be put behind one of the links, with the prefix LINK/.
 func (c *cluster) start(ctx context.Context, name string) (*peer, error) {
+	if link, name, ok := strings.Cut(name, "/"); ok {
+		return c.startBehind(ctx, link, name)
+	}
 	switch name {
 	case "grpc":
 		return c.startGRPC(ctx)
