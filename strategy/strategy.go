@@ -64,7 +64,20 @@ type Node struct {
 	// missing if a node with another name is running on its host. If Address is set, the node listening at
 	// that address is accepted as long as its name matches the pattern.
 	Basename string
+
+	// Basis tells whether the node may be a remote shell or a job, whose departure isn't a problem.
+	Basis Basis `json:",omitempty"`
 }
+
+// Basis is the reason why a strategy lists a node. It matters because epmd lists remote shells and jobs as well as members.
+type Basis int
+
+// The values of Basis.
+const (
+	BasisName Basis = iota // the strategy lists this particular node
+	BasisHost              // the name comes from epmd, on a host that is listed for running a member, as in DNS
+	BasisEPMD              // the name comes from epmd, on a host that may run any nodes or none
+)
 
 // IsPattern reports whether basename contains wildcards.
 func IsPattern(basename string) bool { return strings.ContainsAny(basename, "*?[") }

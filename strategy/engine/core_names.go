@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gonode/events"
+	"gonode/strategy"
 )
 
 // OwnNameError is returned by Config.Connect when a node's real name differs from the name that its source
@@ -59,6 +60,30 @@ func (c *core) isAbsent(t *target) bool {
 func hostOf(name string) string {
 	_, host, _ := strings.Cut(name, "@")
 	return host
+}
+
+// knownAs implements Engine.KnownAs.
+func (c *core) knownAs(listed string) string {
+	t := c.targets[listed]
+	if t == nil || len(t.wants) == 0 {
+		return listed
+	}
+	isCertain := func(w Want) bool { return !strategy.IsPattern(w.basename) }
+	if slices.ContainsFunc(t.wants, isCertain) || c.hasFoundBasenameOf(listed) {
+		return listed
+	}
+	return cmp.Or(c.address(listed), hostOf(listed))
+}
+
+// hasFoundBasenameOf reports whether a listed node with the same basename has been connected.
+func (c *core) hasFoundBasenameOf(name string) bool {
+	prefix := strings.TrimSuffix(name, hostOf(name))
+	for _, t := range c.targets {
+		if !t.since.IsZero() && t.configured() && strings.HasPrefix(t.name, prefix) {
+			return true
+		}
+	}
+	return false
 }
 
 // accepts implements Engine.Accepts.

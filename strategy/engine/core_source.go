@@ -270,8 +270,11 @@ func (c *core) add(s *source, name string, n strategy.Node, now time.Time) {
 	if s.Name != meshName {
 		t.unwantedSince = time.Time{}
 		t.kept = ""
-		if !strings.HasPrefix(n.Origin, "epmd of ") {
+		switch n.Basis {
+		case strategy.BasisName:
 			t.named = true
+		case strategy.BasisHost:
+			t.byHost = true
 		}
 	}
 	c.record(t, events.Decision{Time: now, Kind: KindWanted, Source: s.Name, Reason: n.Origin})

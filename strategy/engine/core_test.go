@@ -91,8 +91,12 @@ func (s *script) event(event string, args []string, now time.Time) error {
 	switch event {
 	case "set":
 		s.publish(args[0], strategy.Set{Nodes: nodesOf(args[1:])}, now)
-	case "registered":
-		s.publish(args[0], strategy.Set{Nodes: strategy.Nodes("epmd of h", args[1:]...)}, now)
+	case "registered", "onhost":
+		nodes := nodesOf(args[1:])
+		for i := range nodes {
+			nodes[i].Basis = map[string]strategy.Basis{"registered": strategy.BasisEPMD, "onhost": strategy.BasisHost}[event]
+		}
+		s.publish(args[0], strategy.Set{Nodes: nodes}, now)
 	case "partial":
 		s.publish(args[0], strategy.Set{Nodes: nodesOf(args[1:]), Partial: errors.New("timeout")}, now)
 	case "warning":

@@ -338,6 +338,22 @@ func (e *Engine) WasNamed(name string) bool {
 	return t != nil && t.named
 }
 
+// WasFoundByHost reports whether a source has listed the node with [strategy.BasisHost].
+func (e *Engine) WasFoundByHost(name string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	t := e.core.targets[name]
+	return t != nil && t.byHost
+}
+
+// KnownAs returns what to call a listed node in a report. That is its name, unless the name is a guess that nothing supports.
+// In that case, it is the node's host, with the port if a source provides one.
+func (e *Engine) KnownAs(listed string) string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.core.knownAs(listed)
+}
+
 // HasRefused reports whether a handshake with the node has failed because of the cookie or TLS since it was last connected.
 func (e *Engine) HasRefused(name string) bool {
 	e.mu.Lock()

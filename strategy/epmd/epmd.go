@@ -166,13 +166,13 @@ func (r *runner) startHosts(ctx context.Context) {
 		if strings.Contains(h, "@") {
 			names = append(names, h)
 		} else if h != "" && r.hosts.Find(h) == nil {
-			r.hosts.Start(ctx, &hosts.Host{Name: h, Origin: "epmd of " + h, Addresses: []string{h}})
+			r.hosts.Start(ctx, &hosts.Host{Name: h, Origin: "epmd of " + h, Basis: strategy.BasisEPMD, Addresses: []string{h}})
 		}
 	}
 	if r.Local {
 		_, own, _ := strings.Cut(r.Self, "@")
 		local := []string{"127.0.0.1", "::1"}
-		r.hosts.Start(ctx, &hosts.Host{Name: own, Origin: "epmd of this host", Addresses: local})
+		r.hosts.Start(ctx, &hosts.Host{Name: own, Origin: "epmd of this host", Basis: strategy.BasisEPMD, Addresses: local})
 	}
 	r.nodes = strategy.Nodes("list", names...)
 }
@@ -203,7 +203,7 @@ func (r *runner) readHosts(ctx context.Context) {
 		if r.hosts.Find(address) != nil {
 			continue
 		}
-		h := &hosts.Host{Name: address, Origin: "epmd of " + address, Addresses: []string{address}}
+		h := &hosts.Host{Name: address, Origin: "epmd of " + address, Basis: strategy.BasisEPMD, Addresses: []string{address}}
 		if own != "" && !strings.ContainsAny(own, ".:") {
 			h.Name, _, _ = strings.Cut(address, ".")
 		}

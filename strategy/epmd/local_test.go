@@ -67,7 +67,7 @@ func TestLocalEPMDOnIPv6(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fakeHosts{names: map[string]string{"::1": "a"}}
 		set := strategytest.Run(t, &Strategy{Local: true, Self: "go@fd00::1", Client: f}).Next()
-		require.Equal(t, strategy.Nodes("epmd of this host", "a@fd00::1"), set.Nodes)
+		require.Equal(t, []strategy.Node{{Name: "a@fd00::1", Origin: "epmd of this host", Basis: strategy.BasisEPMD}}, set.Nodes)
 		require.NoError(t, set.Partial)
 	})
 }

@@ -151,7 +151,7 @@ func (s *Survey) updateMembership() {
 	discovery := s.cfg.Node.Discovery().(*engine.Engine)
 	var visible []*health.Node
 	for _, n := range s.nodes {
-		n.Named = discovery.WasNamed(n.Name)
+		n.Named = discovery.WasNamed(n.Name) || discovery.WasFoundByHost(n.Name)
 		if !n.Hidden {
 			visible = append(visible, &n.Node)
 		}

@@ -32,10 +32,11 @@ const (
 
 // Host holds the state of one polled host, including the nodes registered with its epmd.
 type Host struct {
-	Name      string   // the part after the @ in the names of its nodes
-	Origin    string   // the Origin of its nodes
-	Addresses []string // tried in turn
-	Basename  string   // a pattern for the part of a node name before the @; if empty, all names match
+	Name      string         // the part after the @ in the names of its nodes
+	Origin    string         // the Origin of its nodes
+	Basis     strategy.Basis // the Basis of its nodes
+	Addresses []string       // tried in turn
+	Basename  string         // a pattern for the part of a node name before the @; if empty, all names match
 
 	Nodes []strategy.Node // from the latest results
 	Err   error           // why nodes may be missing; ErrPending before the first result
@@ -169,7 +170,7 @@ func (h *Host) update(found []epmd.Node) ([]strategy.Node, error) {
 		h.restarted = time.Now()
 		h.countBefore = len(h.Nodes)
 	}
-	names := make([]string, 0, len(found))
+	var nodes []strategy.Node
 	h.others = nil
 	h.truncated = len(found) > MaxNames
 	found = found[:min(len(found), MaxNames)]
@@ -178,12 +179,12 @@ func (h *Host) update(found []epmd.Node) ([]strategy.Node, error) {
 			continue
 		}
 		if matches, _ := path.Match(h.Basename, n.Name); matches || h.Basename == "" {
-			names = append(names, n.Name+"@"+h.Name)
+			nodes = append(nodes, strategy.Node{Name: n.Name + "@" + h.Name, Origin: h.Origin, Basis: h.Basis})
 		} else {
 			h.others = append(h.others, n.Name)
 		}
 	}
-	nodes := strategy.Merge(strategy.Nodes(h.Origin, names...))
+	nodes = strategy.Merge(nodes)
 	if len(nodes) < h.countBefore && time.Since(h.restarted) < Grace {
 		return strategy.Merge(nodes, h.Nodes), restartedError{len(nodes), h.countBefore}
 	}

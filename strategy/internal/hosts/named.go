@@ -73,7 +73,7 @@ func (g *Group) follow(ctx context.Context, nodes []strategy.Node) {
 		h := g.hostOf(n)
 		if h == nil {
 			_, host, _ := strings.Cut(n.Name, "@")
-			h = &Host{Name: host, Addresses: []string{host}, Basename: n.Basename}
+			h = &Host{Name: host, Basis: strategy.BasisHost, Addresses: []string{host}, Basename: n.Basename}
 			g.Start(ctx, h)
 		}
 		h.Origin = n.Origin
