@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +15,7 @@ import (
 	ergonode "ergo.services/ergo/node"
 
 	"gonode/events"
+	"gonode/internal/util/safe"
 	"gonode/node/internal/peers"
 	"gonode/node/internal/process"
 )
@@ -105,21 +107,34 @@ func (r *Runtime) SendWithPriority(to, message any, priority gen.MessagePriority
 // in between. The following methods recover and return the error for an unknown process.
 
 // RouteSendProcessID implements gen.Core.
-func (r *Runtime) RouteSendProcessID(from gen.PID, to gen.ProcessID, opts gen.MessageOptions, message any) (err error) {
-	defer recoverMissingMailbox(&err)
-	return r.Node.RouteSendProcessID(from, to, opts, message)
+func (r *Runtime) RouteSendProcessID(from gen.PID, to gen.ProcessID, opts gen.MessageOptions, message any) error {
+	return r.recoverMissingMailbox(func() error { return r.Node.RouteSendProcessID(from, to, opts, message) })
 }
 
 // RouteCallProcessID implements gen.Core.
-func (r *Runtime) RouteCallProcessID(from gen.PID, to gen.ProcessID, opts gen.MessageOptions, message any) (err error) {
-	defer recoverMissingMailbox(&err)
-	return r.Node.RouteCallProcessID(from, to, opts, message)
+func (r *Runtime) RouteCallProcessID(from gen.PID, to gen.ProcessID, opts gen.MessageOptions, message any) error {
+	return r.recoverMissingMailbox(func() error { return r.Node.RouteCallProcessID(from, to, opts, message) })
 }
 
-func recoverMissingMailbox(err *error) {
-	if recover() != nil {
-		*err = gen.ErrProcessUnknown
+// recoverMissingMailbox calls route, and returns gen.ErrProcessUnknown if it panics. It logs a panic with another cause.
+func (r *Runtime) recoverMissingMailbox(route func() error) error {
+	err := safe.Recover(route)
+	fault, panicked := err.(*safe.Fault)
+	if !panicked {
+		return err
 	}
+	if !isMissingMailbox(fault) {
+		fault.Log(r.log, "delivery to a registered name")
+	}
+	return gen.ErrProcessUnknown
+}
+
+// isMissingMailbox reports whether a panic is a runtime error in Ergo's own code, as the use of a nil mailbox is.
+func isMissingMailbox(fault *safe.Fault) bool {
+	if _, ok := fault.Value.(runtime.Error); !ok || len(fault.Stack) == 0 {
+		return false
+	}
+	return strings.HasPrefix(fault.Stack[0].Function, "ergo.services/ergo/")
 }
 
 var framework = gen.Version{Name: "gonode", License: gen.LicenseMIT}
