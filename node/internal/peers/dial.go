@@ -145,12 +145,12 @@ func (ps *Peers) initiate(name gen.Atom, a *attempt, nc net.Conn) error {
 	ps.awaitInbound(name, a)
 	i := handshake.Initiator{
 		Self: ps.cfg.Self, Peer: name, Cookie: ps.cfg.Cookie, StepTimeout: ps.cfg.SetupTime,
-		Alive: func() (insist bool) {
+		Alive: func() (replace bool) {
 			ps.update(name, func(p *Peer) {
-				insist = p.insist()
-				a.nameConflict = insist && p.hasNameConflict()
+				replace = p.mayReplaceConnection()
+				a.nameConflict = replace && p.hasNameConflict()
 			})
-			return insist && !a.nameConflict
+			return replace && !a.nameConflict
 		},
 	}
 	if ps.cfg.Visits != nil && ps.cfg.Visits(string(name)) {

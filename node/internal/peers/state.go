@@ -106,10 +106,10 @@ func (s *state) settled(answer handshake.Admission) {
 	s.inbound--
 }
 
-// insist decides whether to continue when the peer responds to our attempt with the status "alive". It returns true if
-// this node has no connection, which means that the peer's connection is stale. It returns false during an inbound
-// handshake, because the peer may already consider that handshake complete.
-func (s *state) insist() bool { return !s.up() && s.inbound == 0 }
+// mayReplaceConnection decides whether to continue when the peer responds to our attempt with the status "alive". It
+// returns true if this node has no connection, which means that the peer's connection is stale. It returns false during
+// an inbound handshake, because the peer may already consider that handshake complete.
+func (s *state) mayReplaceConnection() bool { return !s.up() && s.inbound == 0 }
 
 // replace makes a new connection the current one after a successful handshake. It returns false if there is an old
 // connection: the caller must close it and call replace again. The new connection wins, because a peer that completes a

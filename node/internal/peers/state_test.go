@@ -53,8 +53,8 @@ func runCommand(peers map[gen.Atom]*state, words []string) (string, error) {
 		return admissionNames[peer.hello("m@h", name)], nil
 	case "settled":
 		peer.settled(answer)
-	case "insist":
-		return fmt.Sprint(peer.insist()), nil
+	case "may-replace":
+		return fmt.Sprint(peer.mayReplaceConnection()), nil
 	case "replace":
 		return fmt.Sprint(peer.replace()), nil
 	case "lost":
