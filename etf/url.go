@@ -5,7 +5,6 @@ import (
 	"net/url"
 	"reflect"
 	"regexp"
-	"slices"
 	"strings"
 
 	"ergo.services/ergo/gen"
@@ -35,45 +34,6 @@ type parsedURI struct {
 
 var percentEscape = regexp.MustCompile(`%[[:xdigit:]]{2}`)
 
-// isFromErlang reports whether a map comes from uri_string:parse/1, and would be misread as the fields of a url.URL.
-func (u parsedURI) isFromErlang() bool {
-	if u.Module != "" || u.hasGoKey() {
-		return false
-	}
-	if u.Port != "" || u.Query != "" || u.Userinfo != "" { // a url.URL has no fields with these names
-		return true
-	}
-	return u.hasBareIPv6() || u.isOpaque() || u.isEscaped()
-}
-
-// hasGoKey reports whether the map has a key that only a url.URL has, such as raw_query.
-func (u parsedURI) hasGoKey() bool {
-	fields, _ := structInfoOf(reflect.TypeFor[url.URL]())
-	return slices.ContainsFunc(u.Rest, func(p Pair) bool { return fields.find(displayText(p.Key)) >= 0 })
-}
-
-// hasBareIPv6 reports whether the host is an IPv6 address without the brackets that it has in a url.URL.
-func (u parsedURI) hasBareIPv6() bool {
-	if u.Host == nil {
-		return false
-	}
-	address, _ := netip.ParseAddr(*u.Host)
-	return address.Is6()
-}
-
-// isOpaque reports whether the URI is like mailto:ada@example.org, which has no path in a url.URL.
-func (u parsedURI) isOpaque() bool { return u.Scheme != "" && u.Host == nil && u.hasRelativePath() }
-
-func (u parsedURI) hasRelativePath() bool { return u.Path != "" && u.Path[0] != '/' }
-
-// isEscaped reports whether the path or the fragment is percent-encoded. A url.URL holds them decoded.
-func (u parsedURI) isEscaped() bool {
-	if strings.ContainsAny(u.Path, " ?#") {
-		return false
-	}
-	return percentEscape.MatchString(u.Path) || percentEscape.MatchString(u.Fragment)
-}
-
 // decodeURL accepts text, a parsed URI, and the fields of a url.URL.
 func decodeURL(r *Reader, v reflect.Value) error {
 	if r.hasFields() && !r.isErlangURI() {
@@ -82,15 +42,38 @@ func decodeURL(r *Reader, v reflect.Value) error {
 	return storeTerm(storeURL)(r, v)
 }
 
-// isErlangURI reports whether the next term is a result of uri_string:parse/1. It consumes no input.
+// isErlangURI reports whether the next term is a result of uri_string:parse/1 that would be misread as the fields of a
+// url.URL. It consumes no input.
 func (r *Reader) isErlangURI() bool {
 	ahead := *r
-	var uri parsedURI
-	if err := ahead.into(&uri); err != nil {
+	var u parsedURI
+	if err := ahead.into(&u); err != nil || u.Module != "" {
 		return false
 	}
-	return uri.isFromErlang()
+	goFields, _ := structInfoOf(reflect.TypeFor[url.URL]())
+	for _, pair := range u.Rest {
+		if goFields.find(displayText(pair.Key)) >= 0 { // only a url.URL has a key such as raw_query
+			return false
+		}
+	}
+	if u.Port != "" || u.Query != "" || u.Userinfo != "" { // a url.URL has no fields with these names
+		return true
+	}
+	if u.Host != nil {
+		if address, _ := netip.ParseAddr(*u.Host); address.Is6() { // a url.URL has brackets around the address
+			return true
+		}
+	} else if u.Scheme != "" && u.hasRelativePath() { // a url.URL has no path for mailto:ada@example.org
+		return true
+	}
+	// A url.URL holds the path and the fragment decoded, and Erlang leaves them percent-encoded.
+	if strings.ContainsAny(u.Path, " ?#") {
+		return false
+	}
+	return percentEscape.MatchString(u.Path) || percentEscape.MatchString(u.Fragment)
 }
+
+func (u parsedURI) hasRelativePath() bool { return u.Path != "" && u.Path[0] != '/' }
 
 func storeURL(v reflect.Value, term any) error {
 	u, err := urlOf(term)

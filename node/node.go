@@ -318,10 +318,13 @@ func (n *Node) stop(ctx context.Context) error {
 
 	n.processes.Jobs.Stop(ctx)
 	n.ergo.StopActors(ctx)
-	if usedUp := n.awaitTerminate(ctx); usedUp { // a slow Terminate must not make the shutdown fail
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), killGrace)
-		defer cancel()
+	if ctx.Err() == nil {
+		n.ergo.AwaitTerminate(ctx)
+		if ctx.Err() != nil { // a slow Terminate must not make the shutdown fail
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), killGrace)
+			defer cancel()
+		}
 	}
 	n.ergo.Shutdown(ctx, n.peers.Abort)
 	n.services.Close()
@@ -340,15 +343,6 @@ func (n *Node) refuseNewWork() {
 	if n.stopEngine != nil {
 		n.stopEngine()
 	}
-}
-
-// awaitTerminate waits for the Terminate methods of actors, and reports whether ctx became done during that wait.
-func (n *Node) awaitTerminate(ctx context.Context) (usedUp bool) {
-	if ctx.Err() != nil {
-		return false
-	}
-	n.ergo.AwaitTerminate(ctx)
-	return ctx.Err() != nil
 }
 
 // release closes the node's sockets and subscriptions, waits for its remaining goroutines, and frees its name in epmd.

@@ -70,20 +70,17 @@ func (r *Resolver) Lookup(ctx context.Context, host string) (addresses []string,
 
 // Dial opens a TCP connection to "host:port" with [pace.Redial], and falls back to the loopback address as Lookup does.
 func (r *Resolver) Dial(ctx context.Context, address string) (net.Conn, error) {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil || !r.isOwn(host) {
-		return pace.Redial(ctx, "tcp", address)
+	if host, port, err := net.SplitHostPort(address); err == nil && r.isOwn(host) {
+		looking, cancel := context.WithTimeout(ctx, lookupTime)
+		defer cancel()
+		if _, fallback, _ := r.Lookup(looking, host); fallback {
+			lookupTimedOut := looking.Err() != nil
+			conn, err := pace.Redial(ctx, "tcp", net.JoinHostPort(loopback, port))
+			if err == nil || !lookupTimedOut {
+				return conn, err
+			}
+			// The name may yet resolve, to the only address on which the peer listens.
+		}
 	}
-	looking, cancel := context.WithTimeout(ctx, lookupTime)
-	defer cancel()
-	_, fallback, _ := r.Lookup(looking, host)
-	if !fallback {
-		return pace.Redial(ctx, "tcp", address)
-	}
-	lookupTimedOut := looking.Err() != nil
-	conn, err := pace.Redial(ctx, "tcp", net.JoinHostPort(loopback, port))
-	if err != nil && lookupTimedOut { // the name may yet resolve, to the only address on which the peer listens
-		return pace.Redial(ctx, "tcp", address)
-	}
-	return conn, err
+	return pace.Redial(ctx, "tcp", address)
 }
