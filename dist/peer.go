@@ -21,6 +21,16 @@ type NameError string
 // Error implements error.
 func (e NameError) Error() string { return string(e) }
 
+// SuggestedName returns the name that [CompareNames] suggests for this node, and the error without that suggestion. If
+// there is no suggestion, name is empty.
+func (e NameError) SuggestedName() (name, cause string) {
+	cause, name, _ = strings.Cut(string(e), ": "+renameTo)
+	return name, cause
+}
+
+// renameTo precedes the suggested name in a NameError, which is a string and so can't have a field for it.
+const renameTo = "rename this node to "
+
 // ParseName splits a full node name into the part before the @ and the host. It applies the rules of the Erlang
 // emulator: there must be exactly one @, both parts must be non-empty, and the first part may contain only letters,
 // digits, _ and -. It also rejects an invalid host, such as one that includes a port. Errors are of type NameError.
@@ -85,7 +95,7 @@ func howToMatch(self, peer string) string {
 	default:
 		host = hostname.Short()
 	}
-	return "rename this node to " + alive + "@" + host
+	return renameTo + alive + "@" + host
 }
 
 // Hello describes a node in the handshake.

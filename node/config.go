@@ -493,10 +493,10 @@ func (c *Config) defaultListenHost() (string, error) {
 	defer cancel()
 	addresses, fallback, err := c.hosts.Lookup(ctx, host)
 	if err != nil {
-		return "", &advisedError{
+		return "", adviseListen(
 			fmt.Errorf("the host of node name %s can't be resolved: %w", c.Name, err),
-			"check its spelling, /etc/hosts and DNS; to start before the name is in DNS, " + listenEverywhere,
-		}
+			"check its spelling, /etc/hosts and DNS; to start before the name is in DNS",
+		)
 	}
 	if fallback && host != "localhost" { // DNS may only be down for now, and other machines must reach the node afterwards
 		return "", nil
@@ -511,13 +511,27 @@ func (c *Config) defaultListenHost() (string, error) {
 		}
 	}
 	if !strings.Contains(strings.ToLower(host), "localhost") { // Debian maps the machine's own name to 127.0.1.1
-		c.Logger.Info("listening only on loopback; other machines can't connect", "reason", &advisedError{
+		c.Logger.Info("listening only on loopback; other machines can't connect", "reason", adviseListen(
 			fmt.Errorf("%s resolves to %s", host, loopback),
-			"to accept their connections, " + listenEverywhere,
-		})
+			"to accept their connections",
+		))
 	}
 	return loopback, nil
 }
 
-// listenEverywhere is a remedy. Commands replace the field's name with their flag.
-const listenEverywhere = "set Config.Listen to :0, which means a free port on all interfaces"
+// listenAdviceError is an error whose remedy is to listen on all interfaces.
+type listenAdviceError struct {
+	advisedError
+	purpose string // the start of the remedy
+}
+
+func adviseListen(cause error, purpose string) error {
+	e := &listenAdviceError{purpose: purpose}
+	e.advisedError = advisedError{cause, e.ListenAdvice("Config.Listen")}
+	return e
+}
+
+// ListenAdvice returns the remedy for a program in which the listen address has the given name, such as that of a flag.
+func (e *listenAdviceError) ListenAdvice(setting string) string {
+	return e.purpose + ", set " + setting + " to :0, which means a free port on all interfaces"
+}

@@ -190,7 +190,7 @@ func mayBeSecondConnection(err error) bool {
 	if !ok || e.Other != "" {
 		return false
 	}
-	return e.Step == "receive challenge" || e.Kind == handshake.ErrNok
+	return e.Step == handshake.StepReceiveChallenge || e.Kind == handshake.ErrNok
 }
 
 // probeName returns an error if a listed node is unreachable or has a different name. Other problems are left for the real

@@ -275,7 +275,7 @@ func (o option) problem(v value, err error) string {
 	if !o.secret && !o.private {
 		problem = fmt.Sprintf("is %s: %v", input.Quote(web.RedactURLs(v.text)), err)
 	}
-	if leftover := o.leftover(v); leftover != "" && !strings.Contains(problem, "was not replaced with its value") {
+	if leftover := o.leftover(v); leftover != "" && !strings.Contains(problem, input.NotReplaced) {
 		problem += "; it has " + leftover
 	}
 	return problem

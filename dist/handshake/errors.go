@@ -66,15 +66,24 @@ var (
 	ErrBusy = errors.New("another handshake is already replacing the peer's connection")
 )
 
+// The values of Error.Step at which a failure reveals something about the peer. There are other steps too.
+const (
+	StepTLS              = "TLS"               // the TLS handshake, which precedes all other steps
+	StepReceiveStatus    = "receive status"    // the initiator waits for the peer's first response
+	StepReceiveChallenge = "receive challenge" // the initiator waits for the peer's name and challenge
+)
+
 // Error describes why a handshake failed. It does not contain the cookie, a challenge or a digest.
 type Error struct {
 	Peer  string // the peer's name, or its address if the name is unknown
-	Step  string // the failed step, such as "receive status"
+	Step  string // the failed step, such as StepReceiveStatus
 	Kind  error  // an Err variable or dist.ErrClosed; nil for a done context, other network errors or an invalid name
 	Err   error  // the underlying error, or nil if Kind is sufficient
 	Hint  string // the likely cause and the remedy, or empty
 	Other string // for ErrName: the peer's real name
 	Same  bool   // for ErrName: only the host part differs, and the peer can be dialed as Other
+
+	PeerUsesTLS bool // for ErrTLS: the node that uses TLS is the peer
 }
 
 // Error implements error.
@@ -116,7 +125,7 @@ func (s *session) fail(kind, err error, hint string) {
 // failIO ends the handshake after a read or write error. hangup is the hint to use if the peer closed the connection.
 func (s *session) failIO(err error, hangup string) {
 	if e, ok := errors.AsType[*Error](err); ok {
-		s.fail(e.Kind, e.Err, e.Hint)
+		s.err = &Error{Peer: s.peer, Step: s.step, Kind: e.Kind, Err: e.Err, Hint: e.Hint, PeerUsesTLS: e.PeerUsesTLS}
 		return
 	}
 	_, plain := errors.AsType[tls.RecordHeaderError](err)

@@ -95,8 +95,9 @@ func (s *session) receive(step string, hangup string) (packet []byte) {
 		size := binary.BigEndian.Uint32(prefix[:])
 		if s.prefix == 2 && startsTLSRecord(size) {
 			return &Error{
-				Kind: ErrTLS,
-				Hint: "the peer uses TLS, but this node doesn't: use TLS on both nodes, or on neither",
+				Kind:        ErrTLS,
+				PeerUsesTLS: true,
+				Hint:        "the peer uses TLS, but this node doesn't: use TLS on both nodes, or on neither",
 			}
 		}
 		if size == 0 || size > maxPacket {
@@ -135,7 +136,7 @@ const tlsHint = "the peer probably doesn't use TLS: use TLS on both nodes, or on
 // Err and Hint are preserved.
 func TLS(ctx context.Context, conn *tls.Conn, peer string, timeout time.Duration) error {
 	s := newSession(ctx, conn, peer, timeout)
-	s.try("TLS", tlsHint, conn.Handshake)
+	s.try(StepTLS, tlsHint, conn.Handshake)
 	if s.err != nil && s.err.Kind == ErrTimeout {
 		s.err.Hint = tlsHint
 	}

@@ -79,7 +79,7 @@ func (i *Initiator) check(s *session) {
 // assigned, if any.
 func (i *Initiator) readStatus(s *session) dist.Hello {
 	self := i.Self
-	status, name, creation, err := parseStatus(s.receive("receive status", dialHint))
+	status, name, creation, err := parseStatus(s.receive(StepReceiveStatus, dialHint))
 	switch {
 	case err != nil:
 		s.fail(ErrMalformed, err, "the peer is not an Erlang node")
@@ -119,7 +119,7 @@ func (i *Initiator) answerAlive(s *session) {
 
 // readChallenge reads the peer's name, flags and challenge.
 func (i *Initiator) readChallenge(s *session) (dist.Hello, uint32) {
-	packet := s.receive("receive challenge", "the peer is shutting down, or it keeps the old connection")
+	packet := s.receive(StepReceiveChallenge, "the peer is shutting down, or it keeps the old connection")
 	peer, challenge, err := parseChallenge(packet)
 	switch {
 	case errors.Is(err, errOldChallenge):

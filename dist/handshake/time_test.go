@@ -304,6 +304,7 @@ func TestHandshakeFailsIfOnlyOneNodeUsesTLS(t *testing.T) {
 		b := <-start(ctx, nb, newAcceptor().Handshake)
 		nb.Close()
 		requireFailure(t, b.err, ErrTLS, "the peer uses TLS")
+		require.True(t, b.err.(*Error).PeerUsesTLS)
 		require.Error(t, (<-ends).err)
 	})
 	t.Run("initiator without", func(t *testing.T) {

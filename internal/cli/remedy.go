@@ -30,6 +30,12 @@ type adviser interface {
 	Advice() (cause, remedy string)
 }
 
+// listenAdviser is an error whose remedy is to change the listen address. The argument is the name of that setting.
+type listenAdviser interface {
+	error
+	ListenAdvice(setting string) string
+}
+
 const portAdvice = "stop the program that is using the port (possibly an older instance of this one), or choose another port"
 
 // describe returns an error as a line of text, and its remedy or "".
@@ -41,7 +47,7 @@ func (a *App) describe(err error) (line, hint string) {
 		line = strings.Replace(line, e.Error(), cause, 1)
 	}
 	if e, ok := errors.AsType[dist.NameError](err); ok && a.hasFlag("name") {
-		if cause, name, ok := strings.Cut(e.Error(), ": rename this node to "); ok { // from dist.CompareNames
+		if name, cause := e.SuggestedName(); name != "" {
 			line = strings.Replace(line, e.Error(), cause, 1)
 			hint = "use --name " + name
 		}
@@ -52,8 +58,8 @@ func (a *App) describe(err error) (line, hint string) {
 // remedy returns what the user of the running command can do about err. The argument general is the library's own
 // suggestion.
 func (a *App) remedy(err error, general string) string {
-	if a.hasFlag("listen") {
-		general = strings.Replace(general, "Config.Listen", "--listen", 1)
+	if e, ok := errors.AsType[listenAdviser](err); ok && a.hasFlag("listen") {
+		general = e.ListenAdvice("--listen")
 	}
 	switch {
 	case syserr.Is(err, syscall.EADDRINUSE):
@@ -62,9 +68,9 @@ func (a *App) remedy(err error, general string) string {
 		return general
 	case errors.Is(err, handshake.ErrCookie):
 		return cookieAdvice
-	case strings.HasPrefix(general, "the peer uses TLS") && a.hasFlag("tls-optfile"):
+	case onlyPeerUsesTLS(err) && a.hasFlag("tls-optfile"):
 		return "the other node uses TLS: pass its ssl_dist_optfile with --tls-optfile"
-	case strings.Contains(general, "use TLS on both nodes") && a.hasFlag("tls-optfile"):
+	case peerMayLackTLS(err) && a.hasFlag("tls-optfile"):
 		return "the other node doesn't seem to use TLS: omit --tls-optfile and --tls-cert, or start that node with -proto_dist inet_tls"
 	}
 	failed, ok := errors.AsType[*node.ConnectError](err)
@@ -79,6 +85,27 @@ func (a *App) remedy(err error, general string) string {
 		return general + "; to find the cause, run gonode doctor " + failed.Node
 	}
 	return general
+}
+
+// onlyPeerUsesTLS reports whether a handshake has failed because the peer uses TLS and this node doesn't.
+func onlyPeerUsesTLS(err error) bool {
+	e, ok := errors.AsType[*handshake.Error](err)
+	return ok && e.PeerUsesTLS
+}
+
+// peerMayLackTLS reports whether err is what a peer without TLS would cause: it sends plain text, hangs up or stays silent.
+func peerMayLackTLS(err error) bool {
+	e, ok := errors.AsType[*handshake.Error](err)
+	if !ok {
+		return false
+	}
+	switch e.Kind {
+	case handshake.ErrTLS:
+		return !e.PeerUsesTLS
+	case handshake.ErrHangup, handshake.ErrTimeout:
+		return e.Step == handshake.StepTLS
+	}
+	return false
 }
 
 // mayRunWithoutEPMD reports whether err is what a node that doesn't use epmd would cause.

@@ -174,7 +174,7 @@ func (t *target) mistake() error {
 	if e, ok := errors.AsType[dist.NameError](t.lastErr); ok {
 		return e
 	}
-	if e, ok := errors.AsType[*handshake.Error](t.lastErr); ok && e.Step == "TLS" && t.since.IsZero() {
+	if e, ok := errors.AsType[*handshake.Error](t.lastErr); ok && e.Step == handshake.StepTLS && t.since.IsZero() {
 		return handshake.ErrTLS // a node that doesn't use TLS closes the connection without giving a reason
 	}
 	return nil

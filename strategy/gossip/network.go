@@ -358,8 +358,8 @@ func (n *network) inspect(p *Packet) {
 	if p.Drop == "" {
 		p.Drop = n.dropReason(p, arrival)
 	}
-	if p.Drop == DropClaimed && n.problems["own name"] == "" { // log only the first such host
-		n.report("own name", fmt.Errorf("%s also uses the name %s: rename one of the nodes", p.From.Addr(), p.Node))
+	if p.Drop == DropClaimed && n.problems[aboutOwnName] == "" { // log only the first such host
+		n.report(aboutOwnName, fmt.Errorf("%s also uses the name %s: rename one of the nodes", p.From.Addr(), p.Node))
 	}
 	if p.Drop != "" {
 		n.s.countDrop(p.Drop)
@@ -394,6 +394,9 @@ func (n *network) isLocal(source netip.Addr) bool {
 	return slices.ContainsFunc(n.interfaces, func(f iface) bool { return slices.Contains(f.addrs, source) })
 }
 
+// aboutOwnName is the key in network.problems for another host that uses this node's name.
+const aboutOwnName = "own name"
+
 // maxProblems limits the size of network.problems, which would otherwise keep growing as interfaces come and go.
 const maxProblems = 256
 
@@ -408,7 +411,7 @@ func (n *network) report(about string, err error) {
 		delete(n.problems, about)
 	case err != nil && err.Error() != last:
 		level := slog.LevelWarn
-		if n.hasSent && about != "own name" {
+		if n.hasSent && about != aboutOwnName {
 			level = slog.LevelInfo
 		}
 		n.log.Log(context.Background(), level, "gossip network error", "error", err)

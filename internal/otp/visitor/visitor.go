@@ -21,7 +21,7 @@ func RandomName(target string) string {
 // peer hasn't sent its flags at that point: a Java node closes the connection, and a C node ignores the request.
 func NeedsOwnName(err error) bool {
 	e, ok := errors.AsType[*handshake.Error](err)
-	if !ok || e.Step != "receive status" {
+	if !ok || e.Step != handshake.StepReceiveStatus {
 		return false
 	}
 	return e.Kind == handshake.ErrHangup || e.Kind == handshake.ErrMalformed

@@ -64,6 +64,9 @@ const commentPattern = `\s+#.*$`
 // Template returns the first placeholder in s that a template engine or shell should have expanded, or "" if there is none.
 func Template(s string) string { return strings.Trim(templates().FindString(s), "-@/.") }
 
+// NotReplaced is how both Leftover and CheckHost describe a placeholder. A message that combines them needs it only once.
+const NotReplaced = "was not replaced with its value"
+
 // Leftover looks for text that was almost certainly included in a value by mistake, such as a comment or quotes. It
 // returns a description of that text, or "" if there is none. The description doesn't quote the value, which may be
 // secret.
@@ -73,7 +76,7 @@ var Leftover = Explain(
 	`[“”„‘’]`, "a curly quotation mark: type a straight one",
 	`[\x{a0}\x{202f}]`, "a no-break space: type an ordinary one",
 	`\p{Cf}`, "an invisible character: type the value again",
-	templatePattern, "an expression that was not replaced with its value",
+	templatePattern, "an expression that "+NotReplaced,
 	commentPattern, "a comment, which counts as part of the value",
 	`\n$`, "a trailing newline, which counts as part of the value (unlike in a cookie file)",
 	`\s$`, "a trailing space, which counts as part of the value",

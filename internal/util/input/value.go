@@ -187,7 +187,7 @@ func CheckHost(s string) error {
 	case bad == "":
 		return nil
 	case Template(s) != "":
-		return fmt.Errorf("%s was not replaced with its value", Template(s))
+		return fmt.Errorf("%s %s", Template(s), NotReplaced)
 	}
 	return fmt.Errorf("a host can't contain %s", bad[len(bad)-1:])
 }

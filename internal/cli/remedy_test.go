@@ -1,0 +1,33 @@
+package cli
+
+import (
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/stretchr/testify/require"
+
+	"gonode/dist"
+	"gonode/dist/handshake"
+)
+
+func TestRemedyFollowsFromCause(t *testing.T) {
+	a := &App{command: &cobra.Command{}}
+	a.command.Flags().String("name", "", "")
+	a.command.Flags().String("tls-optfile", "", "")
+	for name, tc := range map[string]struct {
+		err  error
+		want string
+	}{
+		"the peer uses TLS": {err: &handshake.Error{Kind: handshake.ErrTLS, PeerUsesTLS: true}, want: "with --tls-optfile"},
+		"the peer doesn't":  {err: &handshake.Error{Kind: handshake.ErrTLS}, want: "omit --tls-optfile"},
+		"hangup during TLS": {err: &handshake.Error{Kind: handshake.ErrHangup, Step: handshake.StepTLS}, want: "omit --tls-optfile"},
+		"timeout in TLS":    {err: &handshake.Error{Kind: handshake.ErrTimeout, Step: handshake.StepTLS}, want: "omit --tls-optfile"},
+		"another hangup":    {err: &handshake.Error{Kind: handshake.ErrHangup, Hint: "see its log"}, want: "see its log"},
+		"mixed names":       {err: dist.CompareNames("a@h", "b@127.0.0.1"), want: "use --name a@127.0.0.1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, hint := a.describe(tc.err)
+			require.Contains(t, hint, tc.want)
+		})
+	}
+}
