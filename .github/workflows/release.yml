@@ -1,4 +1,4 @@
-# Builds and publishes the archives, packages and images for a tag that `make tag` has made; see CONTRIBUTING.md.
+# Builds and publishes the archives, packages and images for a tag that `make tag` has made; see integration/release/README.md.
 # This workflow has not run on GitHub yet. The tests in integration/release run its scripts with stand-ins for gh and docker.
 name: release
 
@@ -38,10 +38,20 @@ jobs:
           GH_TOKEN: ${{ github.token }}
         run: |
           [[ $GITHUB_REF_NAME == *-* ]] && prerelease=true || prerelease=false
-          gh release create "$GITHUB_REF_NAME" --verify-tag --prerelease="$prerelease" \
-            --notes "See [the changelog]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md)." \
-            bin/release/gonode_* bin/release/checksums.txt ||
-            gh release view "$GITHUB_REF_NAME" # it exists if the job runs again because the next step has failed
+          files=(bin/release/gonode_* bin/release/checksums.txt)
+          notes="See [the changelog]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md)."
+          if gh release create "$GITHUB_REF_NAME" --verify-tag --prerelease="$prerelease" --notes "$notes" "${files[@]}"; then
+            exit 0
+          fi
+          # The release exists if somebody has made it by hand, or if the job runs again. A complete one is left alone, because
+          # it may be immutable. Otherwise, all files are replaced, so that they match the checksums.
+          published=$(gh release view "$GITHUB_REF_NAME" --json assets --jq '.assets[] | select(.state == "uploaded") | .name')
+          for file in "${files[@]}"; do
+            if ! grep -qxF "${file##*/}" <<< "$published"; then
+              gh release upload "$GITHUB_REF_NAME" --clobber "${files[@]}"
+              break
+            fi
+          done
 
       # The manifests name the image that `make address` was given. This step comes last, so that the files are published even
       # if the registry refuses the image. Without secrets, it logs in with the token of this job, which GitHub's registry accepts.

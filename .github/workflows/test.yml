@@ -55,6 +55,29 @@ jobs:
       - if: runner.os == 'Windows'
         run: go test ./etf ./dist/... ./epmd ./node
 
+  # Debian has no packages of these releases, so integration/otp.sh can't install them. `make test` uses the Erlang in PATH.
+  otp:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        otp: ["26", "28"]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version: ${{ env.GO_VERSION }}
+          check-latest: true
+          cache-dependency-path: "**/go.sum"
+      - uses: erlef/setup-beam@v1
+        with:
+          otp-version: ${{ matrix.otp }}
+      - name: Check that the tests won't fall back to another release
+        run: test "$(integration/otp.sh --any)" = ${{ matrix.otp }}
+      - run: make test
+
   test-all:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04

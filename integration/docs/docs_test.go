@@ -48,8 +48,7 @@ var testedElsewhere = map[string]string{
 	"docs/tls.md erlang Setup":               "TestTLSGuide",
 	"docs/tls.md sh Setup":                   "TestTLSGuide",
 	"docs/upgrading.md sh":                   "TestPublishingStepsWork in integration/release",
-	"CONTRIBUTING.md sh Publishing":          "TestPublishingStepsWork in integration/release",
-	"CONTRIBUTING.md sh Making a release":    "TestPublishingStepsWork in integration/release",
+	"integration/release/README.md sh":       "TestPublishingStepsWork in integration/release",
 }
 
 // notRun lists the commands that this test can't run. Each key is a command prefix, and its value is the reason.
@@ -131,7 +130,7 @@ func pages(t *testing.T) []string {
 	t.Helper()
 	files, err := filepath.Glob("../../docs/*.md")
 	require.NoError(t, err)
-	list := []string{"README.md", "CONTRIBUTING.md"}
+	list := []string{"README.md", "CONTRIBUTING.md", "integration/release/README.md"}
 	for _, file := range files {
 		list = append(list, "docs/"+filepath.Base(file))
 	}

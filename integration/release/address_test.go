@@ -14,7 +14,7 @@ import (
 	"gonode/integration/needs"
 )
 
-// TestPublishingStepsWork follows the steps in CONTRIBUTING.md up to a second version, without building packages. Before
+// TestPublishingStepsWork follows the steps in ./README.md up to a second version, without building packages. Before
 // the first version, it installs gonode from main as the README says.
 func TestPublishingStepsWork(t *testing.T) {
 	needs.Release(t)

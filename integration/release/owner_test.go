@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"go.yaml.in/yaml/v3"
 
 	"gonode/integration/manual"
 )
@@ -18,7 +17,7 @@ type owner struct {
 	clone string
 }
 
-// publishRepository copies the current tree to a new repository, and follows "Publishing the repository" in CONTRIBUTING.md.
+// publishRepository copies the current tree to a new repository, and follows "Publishing the repository" in ./README.md.
 func publishRepository(t *testing.T) *owner {
 	t.Helper()
 	o := &owner{site: site{dir: t.TempDir(), files: t.TempDir()}}
@@ -34,7 +33,7 @@ func publishRepository(t *testing.T) *owner {
 	return o
 }
 
-// publishVersion adds an entry to the changelog, and follows "Making a release" in CONTRIBUTING.md.
+// publishVersion adds an entry to the changelog, and follows "Making a release" in ./README.md.
 func (o *owner) publishVersion(t *testing.T, version string) {
 	t.Helper()
 	o.shell(t, o.clone, `grep -q '^## Unreleased' CHANGELOG.md || sed -i '2a ## Unreleased\n' CHANGELOG.md
@@ -42,11 +41,11 @@ func (o *owner) publishVersion(t *testing.T, version string) {
 	o.follow(t, "Making a release", "v0.1.0", version)
 }
 
-// follow runs the commands in a section of CONTRIBUTING.md, with a real value instead of the example.
+// follow runs the commands in a section of ./README.md, with a real value instead of the example.
 func (o *owner) follow(t *testing.T, section, example, value string) {
 	t.Helper()
 	script := ""
-	for _, code := range manual.Snippets(o.shell(t, o.clone, "cat CONTRIBUTING.md")) {
+	for _, code := range manual.Snippets(o.shell(t, o.clone, "cat integration/release/README.md")) {
 		if code.Section == section && code.Language == "sh" {
 			script += code.Text
 		}
@@ -79,10 +78,6 @@ echo "${0##*/} $*" >> "$CALLS"
 // returns the gh and docker commands that the workflow has run.
 func (o *owner) runWorkflow(t *testing.T, tag string) string {
 	t.Helper()
-	var workflow struct {
-		Jobs map[string]struct{ Steps []struct{ Run string } }
-	}
-	require.NoError(t, yaml.Unmarshal([]byte(o.page(t, ".github/workflows/release.yml")), &workflow))
 	dir := t.TempDir()
 	for _, name := range []string{"gh", "docker"} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(fakeUploader), 0o755))
@@ -90,7 +85,7 @@ func (o *owner) runWorkflow(t *testing.T, tag string) string {
 	runner := site{env: append(gitServer(o.files), "PATH="+dir+":"+os.Getenv("PATH"), "CALLS="+dir+"/calls", "SERVER="+o.files,
 		"ONLY_LINUX_AMD64=1", "GITHUB_REF_NAME="+tag, "REGISTRY_USER=x", "REGISTRY_PASSWORD=x")}
 	runner.shell(t, dir, "git clone -q --branch "+tag+" https://"+address+" checkout")
-	for _, step := range workflow.Jobs["release"].Steps {
+	for _, step := range releaseSteps(t, o.page(t, ".github/workflows/release.yml")) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "step"), []byte(step.Run), 0o644))
 		runner.shell(t, filepath.Join(dir, "checkout"), "bash -e ../step")
 	}

@@ -22,7 +22,7 @@ const (
 	// address is the module path under which the tests publish. It ends in .git, so that the go command doesn't ask the
 	// server for the repository. See "Finding a repository for a module path" in https://go.dev/ref/mod.
 	address = "git.example.org/acme/gonode.git"
-	image   = "registry.example.org/acme/gonode" // the one in CONTRIBUTING.md
+	image   = "registry.example.org/acme/gonode" // the one in ./README.md
 
 	timeout = 2 * time.Minute // limits how long a test waits for a condition
 )
@@ -47,7 +47,7 @@ func TestReleaseArtifactsWorkAsDocumented(t *testing.T) {
 	t.Run("dockerfile", s.testDockerfile)
 }
 
-// newSite publishes v0.1.0 with the steps in CONTRIBUTING.md and the workflow, and returns a site that can download it.
+// newSite publishes v0.1.0 with the steps in ./README.md and the workflow, and returns a site that can download it.
 func newSite(t *testing.T) *site {
 	t.Helper()
 	o := publishRepository(t)
