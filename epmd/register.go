@@ -113,10 +113,11 @@ type Registration struct {
 // registration. If another node is using the name, the error wraps ErrTaken.
 func Register(ctx context.Context, node Node, options RegisterOptions) (*Registration, error) {
 	r := &Registration{
-		node:    node,
-		options: options,
-		client:  Client{Port: options.Port, Timeout: options.Timeout, dial: options.dial},
-		log:     options.Logger,
+		node:     node,
+		options:  options,
+		client:   Client{Port: options.Port, Timeout: options.Timeout, dial: options.dial},
+		log:      options.Logger,
+		creation: randomCreation(),
 	}
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
@@ -129,35 +130,36 @@ func Register(ctx context.Context, node Node, options RegisterOptions) (*Registr
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	if options.Mode == None {
-		r.creation = max(rand.Uint32(), minCreation)
 		return r, nil
 	}
-	conn, creation, err := r.registerFirst(ctx)
+	conn, err := r.registerFirst(ctx)
 	if err != nil {
 		r.Close()
 		return nil, err
 	}
-	r.creation = creation
 	r.tasks.Go(func() { r.keep(conn) }) // exits when Close is called
 	return r, nil
 }
 
 // registerFirst makes the initial registration, and retries after errors that may be temporary.
-func (r *Registration) registerFirst(ctx context.Context) (conn net.Conn, creation uint32, err error) {
+func (r *Registration) registerFirst(ctx context.Context) (conn net.Conn, err error) {
 	for attempt := 1; ; attempt++ {
-		conn, creation, err = r.register(ctx, true)
+		conn, err = r.register(ctx, true)
 		if !isTemporary(err) || attempt == firstAttempts {
-			return conn, creation, err
+			return conn, err
 		}
 		if !pace.Sleep(ctx, retryPause) {
-			return conn, creation, err
+			return conn, err
 		}
 	}
 }
 
 // Creation returns the number that distinguishes the node from earlier nodes of that name. It doesn't change when the
-// node registers again.
+// node registers again. The number is random, because the one that epmd assigns can repeat after epmd has restarted.
 func (r *Registration) Creation() uint32 { return r.creation }
+
+// randomCreation returns a creation below 2^30. Erlang's epmd and Ergo derive theirs from the Unix time, which is larger.
+func randomCreation() uint32 { return minCreation + rand.Uint32N(1<<30-minCreation) }
 
 // Close removes the registration. It also stops the Server, if there is one.
 func (r *Registration) Close() error {
@@ -207,7 +209,7 @@ func (r *Registration) restore() net.Conn {
 	warned := false
 	lost := time.Now()
 	for pace.Sleep(r.ctx, pace.Jitter(retryPause)) { // jitter keeps the host's nodes from all starting epmd at once
-		conn, _, err := r.register(r.ctx, time.Since(lost) >= returnTime)
+		conn, err := r.register(r.ctx, time.Since(lost) >= returnTime)
 		if err == nil {
 			return conn
 		}
@@ -223,42 +225,42 @@ func (r *Registration) restore() net.Conn {
 
 // register makes one attempt to register the node. If no epmd is running, it first starts one, provided that mayStart
 // and the mode allow it.
-func (r *Registration) register(ctx context.Context, mayStart bool) (conn net.Conn, creation uint32, err error) {
+func (r *Registration) register(ctx context.Context, mayStart bool) (conn net.Conn, err error) {
 	if r.options.Mode == Embedded {
 		return r.registerEmbedded(ctx)
 	}
-	conn, creation, err = r.tryHosts(ctx)
+	conn, err = r.tryHosts(ctx)
 	mayStart = mayStart && r.options.Mode == Auto
 	if !mayStart || !hasReason(err, ReasonNoServer) {
-		return conn, creation, err
+		return conn, err
 	}
-	conn, creation, err = r.start(ctx)
+	conn, err = r.start(ctx)
 	if !hasReason(err, ReasonNoServer) {
-		return conn, creation, err
+		return conn, err
 	}
 	return r.registerEmbedded(ctx)
 }
 
 // registerEmbedded registers the node with its own Server.
-func (r *Registration) registerEmbedded(ctx context.Context) (conn net.Conn, creation uint32, err error) {
+func (r *Registration) registerEmbedded(ctx context.Context) (conn net.Conn, err error) {
 	if err := r.serve(ctx); err != nil {
-		return nil, 0, err // in mode Auto, another node has probably just started an epmd
+		return nil, err // in mode Auto, another node has probably just started an epmd
 	}
 	return r.tryHosts(ctx)
 }
 
 // tryHosts registers the node at the first loopback address on which epmd is listening.
-func (r *Registration) tryHosts(ctx context.Context) (conn net.Conn, creation uint32, err error) {
+func (r *Registration) tryHosts(ctx context.Context) (conn net.Conn, err error) {
 	for _, host := range loopback {
-		conn, creation, failed := r.client.register(ctx, host, r.node)
+		conn, _, failed := r.client.register(ctx, host, r.node)
 		if !hasReason(failed, ReasonNoServer) && !hasReason(failed, ReasonUnreachable) {
-			return conn, creation, failed
+			return conn, failed
 		}
 		if err == nil {
 			err = failed
 		}
 	}
-	return nil, 0, err
+	return nil, err
 }
 
 // serve starts the embedded Server unless it is already running.

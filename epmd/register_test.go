@@ -297,16 +297,35 @@ func TestEmbeddedServerListenAddresses(t *testing.T) {
 	}
 }
 
-func TestModeNonePicksRandomCreation(t *testing.T) {
-	seen := map[uint32]bool{}
-	for range 10 {
-		r, err := Register(t.Context(), Node{}, RegisterOptions{Mode: None})
-		require.NoError(t, err)
-		require.GreaterOrEqual(t, r.Creation(), uint32(minCreation))
-		seen[r.Creation()] = true
-		require.NoError(t, r.Close())
+// The clock stands still in this test, as it seems to in a crash loop.
+func TestEachRegistrationHasNewCreation(t *testing.T) {
+	for _, mode := range []Mode{Auto, External, Embedded, None} {
+		synctest.Test(t, func(t *testing.T) {
+			seen := map[uint32]bool{}
+			for range 10 {
+				f := newFakeNet()
+				if mode == External {
+					start(t, f, Embedded, "epmd")
+				}
+				creation := start(t, f, mode, "a").Creation()
+				require.GreaterOrEqual(t, creation, uint32(minCreation))
+				require.Less(t, creation, uint32(1<<30))
+				seen[creation] = true
+			}
+			require.Len(t, seen, 10, "mode %v", mode)
+		})
 	}
-	require.Len(t, seen, 10)
+}
+
+// Erlang nodes take their creation from the Server, which may restart together with them.
+func TestRestartedServerAssignsNewCreations(t *testing.T) {
+	seen := map[uint32]bool{}
+	for range 3 {
+		creation, end := register(t, startServer(t, &Server{}), Node{Name: "a", Port: 1})
+		end()
+		seen[creation] = true
+	}
+	require.Len(t, seen, 3)
 }
 
 // After a takeover, the new server listens on both 127.0.0.1 and ::1, if the host has them.

@@ -102,8 +102,9 @@ func (s *Server) newMapper(stop context.CancelFunc) *mapper {
 			waiting: cmp.Or(s.limits.waiting, defaultLimits.waiting),
 			nodes:   cmp.Or(s.limits.nodes, defaultLimits.nodes),
 		},
-		stop:  stop,
-		nodes: make(map[string]*registered),
+		stop:     stop,
+		creation: randomCreation(),
+		nodes:    make(map[string]*registered),
 	}
 }
 
@@ -311,7 +312,7 @@ func (m *mapper) add(n registered) (creation uint32, err error) {
 	case len(m.nodes) >= m.limits.nodes:
 		return 0, errFull
 	}
-	m.creation = max(m.creation+1, uint32(time.Now().Unix()), minCreation)
+	m.creation = max(m.creation+1, minCreation)
 	n.creation = m.creation
 	m.nodes[n.Name] = &n
 	return m.creation, nil

@@ -46,10 +46,9 @@ func TestServerRegistersAndLooksUpNodes(t *testing.T) {
 	_, err := c.Lookup(ctx, "127.0.0.1", "a")
 	require.ErrorIs(t, err, ErrNotFound)
 
-	before := uint32(time.Now().Unix())
 	a, b := Node{Name: "a", Port: 5555}, Node{Name: "b", Port: 5556}
 	first, _ := register(t, c, a)
-	require.GreaterOrEqual(t, first, before)
+	require.GreaterOrEqual(t, first, uint32(minCreation))
 	second, _ := register(t, c, b)
 	require.Greater(t, second, first)
 

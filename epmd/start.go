@@ -23,7 +23,7 @@ const (
 
 // start starts an epmd that outlives this program, as erl does (start_epmd in erlexec.c), and registers the node with
 // it. If epmd doesn't come up, the error's Reason is ReasonNoServer.
-func (r *Registration) start(ctx context.Context) (conn net.Conn, creation uint32, err error) {
+func (r *Registration) start(ctx context.Context) (conn net.Conn, err error) {
 	command := r.options.Command
 	if command == nil && !testing.Testing() {
 		command = []string{"epmd", "-daemon"}
@@ -33,16 +33,16 @@ func (r *Registration) start(ctx context.Context) (conn net.Conn, creation uint3
 	err = r.options.run(ctx, command, cmp.Or(r.options.Port, DefaultPort), r.options.Addresses)
 	if err != nil {
 		r.log.Debug("can't start epmd", "error", err)
-		return nil, 0, &Error{Op: "start epmd", Reason: ReasonNoServer, Err: err}
+		return nil, &Error{Op: "start epmd", Reason: ReasonNoServer, Err: err}
 	}
 	r.log.Info("started epmd", "command", strings.Join(command, " "))
 	for { // the command may exit before epmd listens
-		conn, creation, err = r.tryHosts(ctx)
+		conn, err = r.tryHosts(ctx)
 		if !hasReason(err, ReasonNoServer) {
-			return conn, creation, err
+			return conn, err
 		}
 		if !pace.Sleep(ctx, startPause) {
-			return conn, creation, err
+			return conn, err
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 )
 
 // Identity holds the identity of this node in both Erlang and the Ergo runtime, which number processes differently.
-// Erlang splits the ID of a pid into a 15-bit number and a serial, and epmd assigns a 32-bit creation each time a
-// node starts. Ergo uses 64-bit IDs, and uses the start time as the creation.
+// Erlang splits the ID of a pid into a 15-bit number and a serial, and a node gets a new 32-bit creation each time
+// it starts. Ergo uses 64-bit IDs and a 64-bit creation, which is the start time by default.
 //
 // An Encoder or Decoder with an Identity translates between the two schemes. Identifiers from an earlier run of this
 // node are preserved. In Go, their creation has more than 32 bits, so that the runtime does not mistake them for its

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
@@ -51,9 +50,6 @@ func (s *server) Init(...any) error {
 	s.SetTrapExit(true) // keep running when a linked process exits
 	node, pid := s.Node(), s.PID()
 	s.core = newCore(pid.Node, s, cmp.Or(s.hub.Logger, slog.Default()))
-	// After a quick restart, a message to the previous run's server may reach this one. Its relay must not be taken for
-	// ours, because it would discard new batches as duplicates. So each server has its own range of IDs.
-	s.core.lastID = rand.Int64N(1 << 52)
 	s.sub = s.hub.Subscribe(context.Background(), Visitors(), Notify(func() { // closed by Terminate
 		if s.notified.Swap(true) {
 			return

@@ -290,16 +290,3 @@ func TestEventsConvertToErlangTerms(t *testing.T) {
 		require.True(t, etf.Equal(want, tt.got), "want %s, got %s", tt.want, etf.Format(tt.got))
 	}
 }
-
-func TestServerDoesNotAdoptTheRelayOfAnotherServer(t *testing.T) {
-	f := newFixture(t)
-	firstFeed := func() *feed {
-		s := NewServer(&f.hub)().(*server)
-		_, err := f.node.Spawn(func() gen.ProcessBehavior { return s }, gen.ProcessOptions{})
-		require.NoError(t, err)
-		return &feed{id: s.core.newID()}
-	}
-	earlier, current := firstFeed(), firstFeed()
-	require.True(t, current.awaits(relayReport{tag: atomReady, id: current.id}))
-	require.False(t, current.awaits(relayReport{tag: atomReady, id: earlier.id}))
-}
