@@ -184,7 +184,7 @@ func (n *Node) register(ctx context.Context) error {
 
 // startProcesses starts Ergo, and creates the process table and the peer table.
 func (n *Node) startProcesses(context.Context) (err error) {
-	if n.ergo, err = ergo.Start(n.name, n.log); err != nil {
+	if n.ergo, err = ergo.Start(n.name, n.creation, n.log); err != nil {
 		return err
 	}
 	n.processes = process.New(process.Config{Node: n.ergo.PID(), Processes: n.ergo.Actors(), MaxJobs: n.cfg.MaxCalls, Logger: n.log})

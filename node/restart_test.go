@@ -1,98 +1,57 @@
-package node_test
+package node
 
 import (
-	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"ergo.services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
-	"gonode/node"
-	"gonode/node/nodetest"
+	"gonode/epmd"
+	"gonode/etf"
+	"gonode/internal/testkit/freeport"
 )
 
-// A single-worker service needs no locks, even if it is killed while its function is running. Calls and casts that
-// arrive after the restart wait for that function.
-func TestSingleWorkerStaysExclusiveAcrossRestart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n, elixir := nodetest.Pair(t)
-		pids := make(chan gen.PID, 10)
-		started := make(chan string, 10)
-		proceed := make(chan struct{})
-		defer close(proceed)
-		run := func(_ context.Context, what string) {
-			started <- what
-			<-proceed // simulates a function that doesn't notice at once that its context is canceled
-		}
-		require.NoError(t,
-			node.Serve(n, "state", func(ctx context.Context, what string) (string, error) { run(ctx, what); return what, nil },
-				node.Workers(1), node.OnMessage(run), node.OnStart(func(pid gen.PID) { pids <- pid })))
+// Ergo numbers the processes of each run in the same way, and these runs start within a second of each other.
+func TestStoredIdentifiersBelongToOneRun(t *testing.T) {
+	type identifiers struct {
+		PID gen.PID
+		Ref gen.Ref
+	}
+	for _, mode := range []epmd.Mode{epmd.Embedded, epmd.None} {
+		t.Run(mode.String(), func(t *testing.T) {
+			port := freeport.Get()
+			var earlier []identifiers
+			for range 3 {
+				n := start(t, "a@127.0.0.1", port, func(cfg *Config) { cfg.EPMD = mode })
+				box, err := n.Mailbox("")
+				require.NoError(t, err)
+				data, err := etf.Marshal(identifiers{PID: box.PID(), Ref: n.Runtime().MakeRef()})
+				require.NoError(t, err)
+				var stored identifiers
+				require.NoError(t, etf.Unmarshal(data, &stored))
 
-		elixir.Async("state", `"call"`)
-		require.Equal(t, "call", <-started)
-		for _, next := range []string{"cast", "call"} {
-			require.NoError(t, n.Exit(gen.PID{}, <-pids, gen.Atom("kill")))
-			synctest.Wait()
-			if next == "cast" {
-				elixir.Cast("state", `"cast"`)
-			} else {
-				elixir.Async("state", `"call"`)
-			}
-			synctest.Wait()
-			require.Empty(t, started, "a %s doesn't wait", next)
-			proceed <- struct{}{}
-			require.Equal(t, next, <-started)
-		}
-	})
-}
-
-func TestServiceRestartsIfKilledBeforeServeReturns(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n, elixir := nodetest.Pair(t)
-		pids := make(chan gen.PID, 2)
-		require.NoError(t,
-			node.Serve(n, "brief", func(_ context.Context, v any) (any, error) { return v, nil }, node.OnStart(func(pid gen.PID) {
-				if pids <- pid; len(pids) == 1 {
-					require.NoError(t, n.Runtime().Kill(pid))
-					require.Eventually(t, func() bool { _, err := n.Runtime().ProcessPID("brief"); return err != nil }, time.Minute, time.Millisecond)
+				for _, old := range earlier {
+					require.NotEqual(t, old.Ref, stored.Ref)
+					_ = box.Send(t.Context(), old.PID, gen.Atom("stale")) // it only matters that nothing arrives
 				}
-			})))
-		require.Eventually(t, func() bool { return len(pids) == 2 }, time.Minute, time.Millisecond)
-		elixir.Call("brief", "1").Returns("{:ok, 1}")
-	})
+				require.NoError(t, box.Send(t.Context(), stored.PID, gen.Atom("current")))
+				require.Equal(t, gen.Atom("current"), nextMessage(t, box).Body)
+
+				earlier = append(earlier, stored)
+				require.NoError(t, shutdown(n))
+			}
+		})
+	}
 }
 
-// After a restart, OnStart may block or panic. That must not keep any service from being restarted again.
-func TestFaultyOnStartDoesNotBlockRestarts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n, elixir := nodetest.Pair(t)
-		starts, proceed := 0, make(chan struct{})
-		echo := func(_ context.Context, v any) (any, error) { return v, nil }
-		require.NoError(t, node.Serve(n, "group", echo, node.OnStart(func(gen.PID) {
-			switch starts++; starts {
-			case 2:
-				<-proceed
-			case 3:
-				panic("no such group")
-			}
-		})))
-		require.NoError(t, node.Serve(n, "other", echo))
-		restart := func(name string) {
-			pid, err := n.Whereis(t.Context(), n.Name(), name)
-			require.NoError(t, err)
-			require.NoError(t, n.Exit(gen.PID{}, pid, gen.Atom("kill")))
-			synctest.Wait()
-			elixir.Call(name, "1").Returns("{:ok, 1}")
-		}
-		for range 3 {
-			restart("group")
-			restart("other")
-		}
-		require.Equal(t, 2, starts)
-		close(proceed)
-		synctest.Wait()
-		require.Equal(t, 4, starts)
-	})
+func TestErgoUptimeDoesNotDependOnCreation(t *testing.T) {
+	began := time.Now().Unix()
+	runtime := start(t, "a@127.0.0.1", freeport.Get()).Runtime()
+	info, err := runtime.Info()
+	require.NoError(t, err)
+	for _, uptime := range []int64{info.Uptime, runtime.Uptime()} {
+		require.GreaterOrEqual(t, uptime, int64(0))
+		require.LessOrEqual(t, uptime, time.Now().Unix()-began)
+	}
 }

@@ -12,8 +12,7 @@ import (
 	"gonode/node"
 )
 
-// The test takes a pid from one node and uses it directly on another, without sending it over the connection. That works
-// for everything except links, because the linking node wouldn't recognize the pid in the exit signal.
+// The test takes a pid from one node and uses it directly on another, without sending it over the connection.
 func TestRemoteProcessIsReachableByItsLocalPID(t *testing.T) {
 	a, b := Start(t), Start(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -22,16 +21,22 @@ func TestRemoteProcessIsReachableByItsLocalPID(t *testing.T) {
 	require.NoError(t, err)
 	y, err := b.Mailbox("")
 	require.NoError(t, err)
-	require.NotEqual(t, int64(b.Creation()), y.PID().Creation)
+	require.Equal(t, int64(b.Creation()), y.PID().Creation)
 	require.NoError(t, x.Send(ctx, y.PID(), "hello"))
 	m, err := y.Receive(ctx)
 	require.NoError(t, err)
 	require.Equal(t, []byte("hello"), m.Body)
 
-	require.NoError(t, x.Link(ctx, y.PID()))
+	linked, err := b.Mailbox("")
+	require.NoError(t, err)
+	require.NoError(t, x.Link(ctx, linked.PID()))
+	require.NoError(t, x.Send(ctx, linked.PID(), "the link is in place"))
+	_, err = linked.Receive(ctx)
+	require.NoError(t, err)
+	linked.Close()
 	m, err = x.Receive(ctx)
 	require.NoError(t, err)
-	require.ErrorIs(t, m.Body.(node.Exit).Reason, gen.ErrProcessUnknown)
+	require.NotErrorIs(t, m.Body.(node.Exit).Reason, gen.ErrProcessUnknown)
 
 	var pid gen.PID
 	double := func(_ context.Context, n int) (int, error) { return 2 * n, nil }

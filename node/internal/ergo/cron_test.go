@@ -13,7 +13,7 @@ func TestStartIsDelayedJustBeforeAFullMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := func() time.Duration {
 			begin := time.Now()
-			r, err := Start("a@127.0.0.1", slog.New(slog.DiscardHandler))
+			r, err := Start("a@127.0.0.1", 4, slog.New(slog.DiscardHandler))
 			require.NoError(t, err)
 			r.Node.StopForce()
 			return time.Since(begin)

@@ -15,9 +15,10 @@ import (
 type router struct {
 	registrar // supplies the remaining interface methods, which Ergo never calls
 
-	node    Node
-	connect func(peer gen.Atom) *connection
-	dials   sync.Map // the pending dials (*dial), by port
+	node     Node
+	creation uint32
+	connect  func(peer gen.Atom) *connection
+	dials    sync.Map // the pending dials (*dial), by port
 }
 
 // dial is a loopback port that is open only until Ergo has connected to it. The handshake identifies the peer by the
@@ -38,6 +39,7 @@ func (r *router) Register(n gen.NodeRegistrar, _ gen.RegisterRoutes) (gen.Static
 		return gen.StaticRoutes{}, errors.New("unsupported version of Ergo: its node doesn't implement gen.Node and gen.Core")
 	}
 	r.node = node
+	setCreation(node, r.creation)
 	node.Network().RegisterProto(proto{})
 	node.Network().RegisterHandshake(handshake{r})
 	beforeCron()

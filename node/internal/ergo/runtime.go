@@ -31,6 +31,7 @@ type Node interface {
 type Runtime struct {
 	Node
 	name        gen.Atom
+	started     time.Time
 	log         *slog.Logger
 	host        Host
 	table       *process.Table
@@ -139,26 +140,29 @@ func isMissingMailbox(fault *safe.Fault) bool {
 
 var framework = gen.Version{Name: "gonode", License: gen.LicenseMIT}
 
-// Start starts an Ergo node with the given name. The node accepts no connections, and writes its log messages to log. Call
-// Attach next.
+// Start starts an Ergo node with the given name and creation. The node accepts no connections, and writes its log messages
+// to log. Call Attach next.
 //
 // The last step of ergo/node.Start installs a handler for SIGINT and SIGTERM, which resets all of the program's signal
 // handlers when a signal arrives. No option disables it, and removing it afterwards is racy and can panic. Therefore,
 // ergo/node.Start runs in a separate goroutine, which our logger terminates with runtime.Goexit when Ergo logs that it
 // has started, just before that step. If the program uses a version of Ergo for which this doesn't work, the handler
 // stays, and Start logs a warning. A test in package node checks that it works with the version in go.mod.
-func Start(name gen.Atom, log *slog.Logger) (*Runtime, error) { return start(name, log, framework) }
+func Start(name gen.Atom, creation uint32, log *slog.Logger) (*Runtime, error) {
+	return start(name, creation, log, framework)
+}
 
 // start implements Start. The parameter last identifies the message that Ergo logs just before it installs its signal
 // handler: it is one of that message's arguments.
-func start(name gen.Atom, log *slog.Logger, last any) (*Runtime, error) {
+func start(name gen.Atom, creation uint32, log *slog.Logger, last any) (*Runtime, error) {
 	r := &Runtime{
 		name:     name,
+		started:  time.Now(),
 		log:      log,
 		kept:     make(map[gen.Atom]*keptProcess),
 		required: make(map[gen.Atom]struct{}),
 	}
-	reg := &router{connect: r.connect}
+	reg := &router{creation: creation, connect: r.connect}
 	logger := &ergoLogger{log: log, last: last, noActors: &r.noActors}
 	logger.starting.Store(true)
 	opts := gen.NodeOptions{

@@ -11,7 +11,7 @@ import (
 // This simulates a version of Ergo that logs a different message at startup.
 func TestStartWarnsIfErgoInstallsItsSignalHandler(t *testing.T) {
 	var log bytes.Buffer
-	r, err := start("a@127.0.0.1", slog.New(slog.NewTextHandler(&log, nil)), "not logged")
+	r, err := start("a@127.0.0.1", 4, slog.New(slog.NewTextHandler(&log, nil)), "not logged")
 	require.NoError(t, err)
 	defer r.Node.StopForce()
 	require.True(t, r.IsAlive())

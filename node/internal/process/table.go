@@ -152,8 +152,8 @@ func (t *Table) receiver(sig *dist.Signal) (pid gen.PID, exists bool) {
 }
 
 // normalizePID gives a local pid the creation value that Ergo uses. This is needed if the pid reached another node without
-// going through a connection, for example through a database or in a test. When such a pid comes back, the decoder takes it
-// for a pid from an earlier run of this node, and marks it by setting the upper 32 bits of its creation.
+// going through a connection, for example through a database or in a test. When such a pid comes back, and its ID has more
+// than 15 bits, the decoder takes it for a pid from an earlier run, and marks it by setting the upper 32 bits of its creation.
 func (t *Table) normalizePID(pid gen.PID) gen.PID {
 	if pid.Node == t.self.Node && uint32(pid.Creation) == uint32(t.self.Creation) {
 		pid.Creation = t.self.Creation
