@@ -46,15 +46,15 @@ func TestEveryWorkloadRunsWithEveryPeer(t *testing.T) {
 		release: releases[len(releases)-1],
 		rounds:  1,
 		run:     regexp.MustCompile(""),
-		peers:   []string{"go", "loop", "beamtls", "gotls", "c", "java"},
+		peers:   []string{"go", "loop", "beamtls", "gotls", "tunedtls", "c", "java"},
 		quick:   true,
 	}
 	var out strings.Builder
 	require.NoError(t, bench(t.Context(), o, &out, io.Discard))
 	require.Contains(t, out.String(), "| peak memory (less is better) |")
-	require.Len(t, regexp.MustCompile(`\| [\d.]+ \(.*\) \| 1\.\d\d \|\n`).FindAllString(out.String(), -1), len(targets))
+	require.Len(t, regexp.MustCompile(`\| [\d.]+ \(.*\) \| [01]\.\d\d \|\n`).FindAllString(out.String(), -1), len(targets))
 	for _, way := range ways {
-		if strings.HasSuffix(way.peer, "also") {
+		if strings.Contains(way.peer, "also") {
 			continue
 		}
 		require.Regexp(t, `\| `+way.name+` \|( [\d.]+ k \([\d.]+ to [\d.]+\), [\d.]+ us \|){4}\n`, out.String())

@@ -95,7 +95,10 @@ func (c *cluster) start(ctx context.Context, name string) (*peer, error) {
 // driver returns the Erlang node that runs the workloads against a peer.
 func (c *cluster) driver(ctx context.Context, peer string) (*beam.Node, error) {
 	name := "driver"
-	if usesTLS(peer) {
+	switch {
+	case isTuned(peer):
+		name = "drivertunedtls"
+	case usesTLS(peer):
 		name = "drivertls"
 	}
 	if c.drivers[name] == nil {
@@ -111,7 +114,7 @@ func (c *cluster) driver(ctx context.Context, peer string) (*beam.Node, error) {
 // startNode starts a peer's node, or the port program, and returns its process ID.
 func (c *cluster) startNode(ctx context.Context, driver *beam.Node, name string) (pid int, err error) {
 	switch implementation(name) {
-	case "beam", "beamtls":
+	case "beam", "beamtls", "tunedtls":
 		n, err := c.startErlang(ctx, name, peerCore)
 		if err != nil {
 			return 0, err
@@ -131,6 +134,8 @@ func (c *cluster) startNode(ctx context.Context, driver *beam.Node, name string)
 		return c.startGo(ctx, filepath.Join(c.dir, "peer"), name, "-loop")
 	case "also":
 		return c.startGo(ctx, c.also, name)
+	case "alsotls":
+		return c.startGo(ctx, c.also, name, "-tls-optfile", filepath.Join(c.dir, "ssl_dist.conf"))
 	case "c":
 		return c.startPeer(ctx, filepath.Join(c.dir, "cpeer"), name, cookie)
 	case "java":
@@ -166,11 +171,18 @@ func (c *cluster) startJava(ctx context.Context, driver *beam.Node, name string)
 
 func usesTLS(peer string) bool { return strings.HasSuffix(peer, "tls") }
 
+// isTuned reports whether an Erlang node has the socket buffers that docs/tls.md recommends.
+func isTuned(peer string) bool { return strings.HasSuffix(peer, "tunedtls") }
+
 func (c *cluster) startErlang(ctx context.Context, name string, core int) (n *beam.Node, err error) {
 	// Restore Erlang's default busy-wait settings, which package beam turns off.
 	args := []string{"-pa", c.dir, "+sbwt", "medium", "+sbwtdcpu", "short", "+sbwtdio", "short"}
 	if usesTLS(name) {
 		args = append(args, "-proto_dist", "inet_tls", "-ssl_dist_optfile", filepath.Join(c.dir, "ssl_dist.conf"))
+	}
+	if isTuned(name) {
+		const buffer = "[{buffer,65536}]"
+		args = append(args, "-kernel", "inet_dist_listen_options", buffer, "inet_dist_connect_options", buffer)
 	}
 	err = c.onCore(core, func() (err error) {
 		n, err = c.lab.Launch(ctx, beam.Options{Release: c.release, Name: name + "@127.0.0.1", Cookie: cookie, EPMDPort: c.epmd.Port, Args: args})
@@ -185,7 +197,7 @@ func (c *cluster) startErlang(ctx context.Context, name string, core int) (n *be
 // startGo starts a Go node, using a build of bench/peer.
 func (c *cluster) startGo(ctx context.Context, program, name string, args ...string) (pid int, err error) {
 	args = append(args, "-name", name+"@127.0.0.1", "-cookie", cookie)
-	if name == "go" && c.isLast && c.profile != "" {
+	if name == c.peers[0] && c.isLast && c.profile != "" {
 		args = append(args, "-cpuprofile", c.profile)
 	}
 	return c.startPeer(ctx, program, args...)

@@ -13,6 +13,7 @@
 -export([init/1, handle_call/3, handle_cast/2]).
 -export([round_trip/2, round_trip_traced/2, call_service/2, call_function/2, small_in/2, small_out/2, echo_atom/2, echo_term/2, calls/2, binary_in/2, binary_out/2]).
 -export([all_items/2, first_item/2, upload_chunks/2, upload_maps/2, upload_list/2]).
+-export([stall_same/2, stall_other/2, stall_function/2]).
 -export([raise_1_map/2, raise_50_maps/2, raise_64_by_1_map/2, raise_64_by_50_maps/2]).
 
 %%% Peer
@@ -21,6 +22,7 @@
 serve() ->
     {ok, _} = gen_server:start({local, bench_service}, ?MODULE, fun same/1, []),
     {ok, _} = gen_server:start({local, bench_raise}, ?MODULE, fun raise/1, []),
+    {ok, _} = gen_server:start({local, bench_blob}, ?MODULE, fun blob/1, []),
     Loops = [{bench_echo, fun echo/0}, {bench_sink, fun() -> sink(0) end}, {bench_source, fun source/0}],
     lists:foreach(fun({Name, Loop}) -> true = register(Name, spawn(Loop)) end, Loops).
 
@@ -72,6 +74,9 @@ handle_call(Request, _From, Function) -> {reply, {ok, Function(Request)}, Functi
 handle_cast(_, State) -> {noreply, State}.
 
 same(Term) -> Term.
+
+blob(0) -> <<>>;
+blob(MiB) -> binary:copy(mebibyte(), MiB).
 
 raise(Users) -> [User#{score := Score + 1} || User = #{score := Score} <- Users].
 
@@ -169,6 +174,25 @@ binary_out(Peer, N) ->
         repeat(N, fun() -> receive B when byte_size(B) =:= byte_size(Bin) -> ok end end),
         N
     end).
+
+%% These workloads make small calls while another process gets a binary of N MiB from bench_blob. They return the number of small calls, and
+%% the time of the slowest.
+stall_same(Peer, N) -> stall(Peer, N, fun() -> {ok, <<>>} = gen_server:call({bench_blob, Peer}, 0, infinity) end).
+stall_other(Peer, N) -> stall(Peer, N, fun() -> {ok, 1} = gen_server:call({bench_service, Peer}, 1, infinity) end).
+stall_function(Peer, N) -> stall(Peer, N, fun() -> 1 = erpc:call(Peer, ?MODULE, same, [1]) end).
+
+stall(Peer, N, Call) ->
+    Call(),
+    {_, Large} = spawn_monitor(fun() -> {ok, _} = gen_server:call({bench_blob, Peer}, N, infinity) end),
+    Times = times_until(Large, Call),
+    {length(Times), lists:max(Times)}.
+
+times_until(Monitor, Call) ->
+    {_, Time} = timed(Call),
+    receive
+        {'DOWN', Monitor, process, _, Why} -> normal = Why, [Time]
+    after 1 -> [Time | times_until(Monitor, Call)]
+    end.
 
 %%% Workloads that call raise/1 from 1 or 64 processes, with 1 or 50 maps. Peer is a node, {service, Node}, {inline, Node} for a Go
 %%% service with node.Inline, port, or {Client, Node} for HTTP with JSON, which needs OTP 27.

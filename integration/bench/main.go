@@ -33,12 +33,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
@@ -55,6 +57,7 @@ type options struct {
 	peers   []string
 	also    string
 	profile string
+	keep    string // a directory that keeps the programs for later runs, or ""
 	cores   bool
 	quick   bool // run each workload only once, for tests
 }
@@ -76,11 +79,13 @@ func main() {
 	peers := flag.String(
 		"peers", "go,loop",
 		"the `nodes` to compare with an Erlang node: go, loop (the least that a Go program can do), c (erl_interface), "+
-			"java (Jinterface); with delay_send: beamdelay, godelay, cdelay, javadelay; with TLS: beamtls, gotls",
+			"java (Jinterface); with delay_send: beamdelay, godelay, cdelay, javadelay; with TLS: beamtls, gotls, "+
+			"tunedtls (Erlang nodes with larger socket buffers), alsotls (see -also)",
 	)
 	flag.BoolVar(&o.cores, "cores", false, "give the calling node and its peer a core each, as if they were on two hosts")
 	flag.StringVar(&o.also, "also", "", "another `program` to compare, built from bench/peer of another version")
-	flag.StringVar(&o.profile, "cpuprofile", "", "write a CPU profile of the Go node to this `file` in the last round")
+	flag.StringVar(&o.profile, "cpuprofile", "", "write a CPU profile of the first of -peers, a Go node, to this `file` in the last round")
+	flag.StringVar(&o.keep, "keep", "", "build the programs in this `directory`, or use those that it contains if it exists")
 	flag.Parse()
 	o.peers = strings.Split(*peers, ",")
 	if o.also != "" {
@@ -105,13 +110,19 @@ func bench(ctx context.Context, o options, out, progress io.Writer) error {
 	if err != nil {
 		return err
 	}
-	dir, err := os.MkdirTemp("", "gonode-bench-")
+	temp, err := os.MkdirTemp("", "gonode-bench-")
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
-	if err := build(ctx, lab, o, dir); err != nil {
+	defer os.RemoveAll(temp)
+	dir, err := filepath.Abs(cmp.Or(o.keep, filepath.Join(temp, "programs")))
+	if err != nil {
 		return err
+	}
+	if _, err := os.Stat(dir); err != nil {
+		if err := build(ctx, lab, o, dir); err != nil {
+			return err
+		}
 	}
 	tables := newTables(o)
 	for round := range o.rounds {

@@ -13,7 +13,7 @@ type workload struct {
 	function string
 	n        int // the argument N, chosen so that a run takes a few tenths of a second
 	name     string
-	unit     string // us, k/s or MiB/s
+	unit     string // us, ms at most, k/s or MiB/s
 
 	callers, maps int // number of concurrent callers, and of maps per call
 }
@@ -54,6 +54,13 @@ var uploadWorkloads = []workload{
 	{"upload_list", 300_000, "a list of maps", "k/s", 0, 0},
 }
 
+// stallWorkloads time small calls while a reply of 50 MiB is being sent over the same connection.
+var stallWorkloads = []workload{
+	{"stall_same", 50, "the same service", "ms at most", 0, 0},
+	{"stall_other", 50, "another service", "ms at most", 0, 0},
+	{"stall_function", 50, "a function", "ms at most", 0, 0},
+}
+
 // runsWith reports whether a peer has what the workload needs.
 func (w workload) runsWith(peer string) bool {
 	switch implementation(peer) {
@@ -75,10 +82,13 @@ var ways = []struct{ peer, name string }{
 	{"service:gotls", "Go node, a service with TLS"},
 	{"go", "Go node, an exported function"},
 	{"service:also", "other version, a service"},
+	{"service:alsotls", "other version, a service with TLS"},
+	{"inline:also", "other version, a service with `Inline`"},
 	{"also", "other version, an exported function"},
 	{"service:beam", "Erlang node"},
 	{"service:beamdelay", "Erlang node with `delay_send`"},
 	{"service:beamtls", "Erlang node with TLS"},
+	{"service:tunedtls", "Erlang node with TLS and a larger `buffer`"},
 	{"service:c", "C node"},
 	{"service:cdelay", "C node with `delay_send`"},
 	{"service:java", "Jinterface"},
@@ -95,9 +105,11 @@ var targets = []struct {
 	row, way, base string
 	least          float64
 }{
-	{"64 callers, 1 map", "service:go", "service:cdelay", 1.0},
+	{"64 callers, 1 map", "service:go", "service:cdelay", 1.1},
 	{"64 callers, 1 map", "service:goplain", "service:c", 1.0},
-	{"64 callers, 50 maps", "service:go", "service:cdelay", 1.4},
+	{"64 callers, 50 maps", "service:go", "service:cdelay", 1.6},
+	{"64 callers, 1 map", "service:gotls", "service:beamtls", 0.8},
+	{"64 callers, 50 maps", "service:gotls", "service:beamtls", 1.2},
 	{"1 caller, 1 map", "inline:go", "service:beamdelay", 1.05},
 	{"1 caller, 50 maps", "inline:go", "service:cdelay", 1.0},
 }
@@ -114,6 +126,8 @@ func (w workload) figures(a, b int64) []figure {
 	switch perSecond := float64(a) / time.Duration(b).Seconds(); w.unit {
 	case "us":
 		return []figure{{w.name + " p50", w.unit, float64(a) / 1000}, {w.name + " p99", w.unit, float64(b) / 1000}}
+	case "ms at most":
+		return []figure{{w.name, "ms", float64(b) / 1e6}}
 	case "k/s":
 		return []figure{{w.name, w.unit, perSecond / 1000}}
 	default:
@@ -157,8 +171,8 @@ func newTables(o options) []*table {
 		calls := newTable("calls a second, and CPU time for each", nil, raiseWorkloads)
 		calls.byPeer = true
 		for _, way := range ways {
-			node := implementation(strings.TrimPrefix(way.peer, "service:"))
-			available := !slices.Contains([]string{"c", "java", "also", "gotls", "beamtls"}, node) || o.compares(node)
+			node := implementation(way.peer[strings.Index(way.peer, ":")+1:])
+			available := !slices.Contains([]string{"c", "java", "also", "gotls", "beamtls", "tunedtls", "alsotls"}, node) || o.compares(node)
 			if available && (o.ways == nil || o.ways.MatchString(way.name)) {
 				calls.peers = append(calls.peers, way.peer)
 			}
@@ -170,6 +184,11 @@ func newTables(o options) []*table {
 		items = append(items, "also")
 	}
 	tables = append(tables, newTable("items", items, streamWorkloads), newTable("upload", []string{"go", "grpc", "grpcbatch"}, uploadWorkloads))
+	distant := []string{"1gbit/beam", "1gbit/go"}
+	if o.also != "" {
+		distant = append(distant, "1gbit/also")
+	}
+	tables = append(tables, newTable("the slowest small call during a large reply", distant, stallWorkloads))
 	for _, t := range tables {
 		t.workloads = slices.DeleteFunc(slices.Clone(t.workloads), func(w workload) bool { return !o.run.MatchString(w.function) })
 	}
@@ -197,7 +216,7 @@ func (t *table) print(out io.Writer) {
 	printHead(out, t.title, t.peers)
 	for _, row := range t.rows {
 		name := row.name
-		if row.unit == "us" || row.unit == "MiB" {
+		if row.unit == "us" || row.unit == "ms" || row.unit == "MiB" {
 			name += " (less is better)"
 		}
 		first := t.all[cell{row.name, t.peers[0]}]

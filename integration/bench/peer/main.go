@@ -112,6 +112,7 @@ func serve(n *node.Node, web net.Listener) error {
 	raiseCall := func(_ context.Context, users []user) ([]user, error) { return raise(users), nil }
 	return errors.Join(err1, err2, err3, serveUploads(n),
 		node.Serve(n, "bench_service", func(_ context.Context, request int64) (int64, error) { return request, nil }),
+		node.Serve(n, "bench_blob", func(_ context.Context, mib int) ([]byte, error) { return make([]byte, mib<<20), nil }),
 		node.Serve(n, "bench_raise", raiseCall),
 		node.Serve(n, "bench_raise_inline", raiseCall, node.Inline()),
 		node.ServeMethods(n, "bench_items", node.Methods{"stream(n)": users, "list(n)": func(n int) []user {
