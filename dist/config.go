@@ -16,6 +16,7 @@ type Config struct {
 	Local *etf.Identity
 
 	// SendLimit is the number of queued bytes at which Send starts to block, like OTP's +zdbbl. The default is 1 MiB.
+	// The large messages that a small signal may overtake don't count for that signal; see Conn.
 	SendLimit int
 
 	// MaxFrame is the maximum size of a received frame or fragmented message in bytes (default 128 MiB). A larger frame

@@ -16,7 +16,8 @@ import (
 // of Serve may call Go and Inline. The other methods may be called from any goroutine, including that handler.
 //
 // Signals from one process to another arrive in the order in which they were sent. Large messages are sent in
-// fragments, so that small signals from other processes can overtake them.
+// fragments, so that small signals from other processes can overtake them. So can replies to other callers; see
+// Signal.Reply.
 type Conn struct {
 	nc      net.Conn
 	cfg     Config
@@ -48,6 +49,7 @@ type Conn struct {
 	limit         time.Time     // deadline for reading after shutdown has begun
 	out           queue         // outgoing messages
 	room          chan struct{} // closed to wake blocked Send calls; nil if none is waiting
+	blocked       int           // number of Send calls that wait with an encoded signal
 	excess        int           // queued bytes counted against Config.Budget
 	writing       bool          // whether a goroutine, called the writer, is draining the queue; see write.go
 	policy        writePolicy   // decides which goroutine becomes the next writer
@@ -114,7 +116,7 @@ func (c *Conn) tickNow() {
 // not sent and the connection is still usable.
 func (c *Conn) Send(ctx context.Context, s *Signal) error {
 	c.mu.Lock()
-	err := c.awaitRoom(ctx)
+	err := c.await(ctx, func() bool { return c.mayEncode(s.route()) })
 	c.mu.Unlock()
 	if err != nil {
 		return err
@@ -134,12 +136,46 @@ type waiter struct {
 	begin func(size int) // called before waiting; may be nil
 }
 
-// full reports whether Send has to wait for room. It returns false once the connection has ended. The caller holds mu.
+// full reports whether the send queue has reached its limit. It returns false once the connection has ended. The caller holds mu.
 func (c *Conn) full() bool { return c.cause == nil && c.out.pending() >= c.cfg.SendLimit }
 
-// awaitRoom waits until the send queue has room or the connection ends. The caller holds mu, which is released while waiting.
-func (c *Conn) awaitRoom(ctx context.Context) error {
-	for c.full() {
+// hasRoomForFrames reports whether signals that skip the lanes can be queued. The caller holds mu.
+func (c *Conn) hasRoomForFrames() bool { return c.out.pendingFrames() < c.cfg.SendLimit }
+
+// hasRoomFor reports whether the signal in e can be queued. The caller holds mu.
+func (c *Conn) hasRoomFor(e *encoder) bool {
+	if !c.full() {
+		return true
+	}
+	return c.hasRoomForFrames() && c.out.skipsLanes(e)
+}
+
+// maxBlocked is the number of Send calls that may wait with an encoded signal, before further ones wait without encoding.
+const maxBlocked = 4
+
+// mayEncode reports whether there may be room for a signal whose size isn't known yet. The caller holds mu.
+func (c *Conn) mayEncode(r route) bool {
+	if !c.full() {
+		return true
+	}
+	// If the signal turns out to be large, its copy occupies memory for as long as the peer doesn't read.
+	if c.blocked >= maxBlocked {
+		return false
+	}
+	return c.hasRoomForFrames() && c.out.isClear(r)
+}
+
+// AwaitRoom waits until fewer than Config.SendLimit bytes are queued, including large messages, or until the connection
+// ends. It returns an error if ctx is done first.
+func (c *Conn) AwaitRoom(ctx context.Context) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.await(ctx, func() bool { return !c.full() })
+}
+
+// await waits until hasRoom returns true. The caller holds mu, which is released while waiting.
+func (c *Conn) await(ctx context.Context, hasRoom func() bool) error {
+	for !hasRoom() {
 		if c.room == nil {
 			c.room = make(chan struct{})
 		}
@@ -209,7 +245,7 @@ func (c *Conn) send(s *Signal, w waiter) error {
 	if err := e.encode(&c.dialect, s); err != nil {
 		return err
 	}
-	return c.enqueue(s.From, e, w)
+	return c.enqueue(e, w)
 }
 
 // Close starts a graceful shutdown and returns immediately. The Conn spends up to three seconds writing the queued

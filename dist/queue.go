@@ -17,6 +17,10 @@ import (
 // Signals from one process must stay in order. While a large message is being written, later signals from the same
 // process wait behind it in a per-process queue, called a lane, and signals from other processes overtake them. The
 // lanes take turns, one fragment each.
+//
+// Erlang only guarantees the order between two processes, but a name or an alias doesn't show which process it stands for.
+// Replies are the exception, because a call names its caller. So a small reply skips a lane that contains nothing but
+// replies to other callers.
 type queue struct {
 	headers      bool     // whether frames have a distribution header
 	atoms        atomsOut // the atom cache for the headers
@@ -26,6 +30,7 @@ type queue struct {
 	spare   []byte      // the frames buffer that take last returned, kept for reuse
 	batch   net.Buffers // the slice that take last returned, kept for reuse
 	writing int         // bytes returned by take but not written yet
+	taken   int         // the part of writing that came from frames
 
 	lanes    []*lane // served round-robin
 	waiting  int     // bytes in all lanes
@@ -42,6 +47,7 @@ type lane struct {
 
 // waiting is a message in a lane.
 type waiting struct {
+	caller   gen.PID // see route
 	atoms    []headerRef
 	first    int      // minimum size of the first frame's data: the control tuple is never split
 	parts    [][]byte // the unwritten data
@@ -49,29 +55,80 @@ type waiting struct {
 	sequence uint64   // sequence ID; 0 before the first fragment was written
 }
 
+// route contains what determines the order of a signal.
+type route struct {
+	from   gen.PID
+	caller gen.PID // the receiver of a reply; zero for other signals
+}
+
+func (s *Signal) route() route {
+	if s.Reply {
+		return route{from: s.From, caller: s.To}
+	}
+	return route{from: s.From}
+}
+
+// mayOvertake reports whether a signal is certain to have another receiver than w, an earlier signal from its sender.
+func (r route) mayOvertake(w *waiting) bool {
+	areReplies := r.caller != gen.PID{} && w.caller != gen.PID{}
+	return areReplies && r.caller != w.caller
+}
+
+// laneOf returns the lane of a process, or nil if it has none.
+func (q *queue) laneOf(from gen.PID) *lane {
+	for _, l := range q.lanes {
+		if l.from == from {
+			return l
+		}
+	}
+	return nil
+}
+
+// isClear reports whether a signal on route r may overtake everything in the lanes.
+func (q *queue) isClear(r route) bool {
+	l := q.laneOf(r.from)
+	if l == nil {
+		return true
+	}
+	for _, w := range l.messages {
+		if !r.mayOvertake(w) {
+			return false
+		}
+	}
+	return true
+}
+
+// skipsLanes reports whether the signal in e would be queued as a complete frame.
+func (q *queue) skipsLanes(e *encoder) bool {
+	needsFragments := e.large && e.size() > q.fragmentSize
+	return !needsFragments && q.isClear(e.route)
+}
+
+// pendingFrames returns the part of pending that has skipped the lanes.
+func (q *queue) pendingFrames() int { return len(q.frames) + q.taken }
+
 // pending returns the number of bytes that are not written yet.
 func (q *queue) pending() int { return len(q.frames) + q.waiting + q.writing }
 
-// add queues the encoded signal in e, sent by the process from.
-func (q *queue) add(from gen.PID, e *encoder) error {
+// add queues the encoded signal in e.
+func (q *queue) add(e *encoder) error {
 	size := e.size()
 	const head = 16 << 20 // upper bound on the size of a header
 	if !e.large && uint64(size)+head > math.MaxUint32 {
 		return fmt.Errorf("a message of %d bytes is too large for a frame, and the peer doesn't support fragments", size)
 	}
 	q.signals++
-	at := slices.IndexFunc(q.lanes, func(l *lane) bool { return l.from == from })
-	needsFragments := e.large && size > q.fragmentSize
-	if at < 0 && !needsFragments {
+	if q.skipsLanes(e) {
 		q.frames = q.appendHeader(q.frames, frameKind{tag: headerNormal}, e.header.refs, len(e.buf))
 		q.frames = append(q.frames, e.buf...)
 		return nil
 	}
-	if at < 0 {
-		at = len(q.lanes)
-		q.lanes = append(q.lanes, &lane{from: from})
+	l := q.laneOf(e.route.from)
+	if l == nil {
+		l = &lane{from: e.route.from}
+		q.lanes = append(q.lanes, l)
 	}
-	q.lanes[at].messages = append(q.lanes[at].messages, e.detach(size))
+	l.messages = append(l.messages, e.detach(size))
 	q.waiting += size
 	return nil
 }
@@ -81,7 +138,7 @@ func (q *queue) addTick() { q.frames = append(q.frames, make([]byte, lenBytes)..
 
 // detach returns the encoded signal as a message for a lane. The message takes ownership of e's buffer.
 func (e *encoder) detach(size int) *waiting {
-	w := &waiting{atoms: slices.Clone(e.header.refs), first: e.split, size: size}
+	w := &waiting{caller: e.route.caller, atoms: slices.Clone(e.header.refs), first: e.split, size: size}
 	if !e.large {
 		w.first = size // the message must not be split
 	}
@@ -122,19 +179,20 @@ func (q *queue) appendHeader(dst []byte, kind frameKind, atoms []headerRef, size
 	return dst
 }
 
-// maxWrite limits the amount of data written at once when there are large messages, so that small messages sent in the
-// meantime don't wait long.
+// maxWrite limits the amount of data from the lanes that is written at once, so that small messages sent in the
+// meantime don't wait long. Complete frames don't count, or a flood of them would starve the lanes.
 const maxWrite = 512 << 10
 
 // take removes the next batch of data from the queue. The batch stays valid, and counts as pending, until release is called.
 func (q *queue) take() net.Buffers {
 	batch := q.batch[:0]
 	q.frames, q.spare = q.spare[:0], q.frames
-	q.writing = len(q.spare)
+	q.taken = len(q.spare)
+	q.writing = q.taken
 	if q.writing > 0 {
 		batch = append(batch, q.spare)
 	}
-	for q.writing < maxWrite && len(q.lanes) > 0 {
+	for q.writing-q.taken < maxWrite && len(q.lanes) > 0 {
 		l := q.lanes[0]
 		q.lanes = slices.Delete(q.lanes, 0, 1)
 		w := l.messages[0]
@@ -153,6 +211,7 @@ func (q *queue) take() net.Buffers {
 // release marks the batch that take returned as written.
 func (q *queue) release() {
 	q.writing = 0
+	q.taken = 0
 	clear(q.batch)
 }
 

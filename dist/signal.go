@@ -61,6 +61,10 @@ type Signal struct {
 	Target   Target // selects To, ToName or ToAlias
 	Priority bool   // received only: a priority message or exit (OTP 28)
 
+	// Reply marks a message that is being sent as the reply to a call. To must then be the caller, even if Target is
+	// ToAlias. A small reply may overtake its sender's large replies to other callers.
+	Reply bool
+
 	// From is the sender, or zero if it is unknown. Signals are kept in order per sender, so set From even when it is
 	// not transmitted, as for KindDown with FromName and for KindSend to nodes without SEND_SENDER.
 	From gen.PID

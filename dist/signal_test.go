@@ -290,7 +290,7 @@ func TestSendAllocatesNothing(t *testing.T) {
 	require.Zero(t, testing.AllocsPerRun(100, func() {
 		h.out.frames = h.out.frames[:0]
 		s := &Signal{Kind: KindSend, From: from, To: to, Message: small}
-		if err := errors.Join(e.encode(&h.dialect, s), h.out.add(s.From, e)); err != nil {
+		if err := errors.Join(e.encode(&h.dialect, s), h.out.add(e)); err != nil {
 			t.Error(err)
 		}
 		e.buf = e.buf[:0]

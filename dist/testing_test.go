@@ -66,7 +66,7 @@ func (h *half) add(s *Signal) error {
 	if err := e.encode(&h.dialect, s); err != nil {
 		return err
 	}
-	return h.out.add(s.From, e)
+	return h.out.add(e)
 }
 
 // wire returns all queued data as it would be written.

@@ -33,9 +33,9 @@ const gatherSize = 32 << 10
 
 // enqueue queues an encoded signal and makes sure that it will be written. It rechecks that the queue has room, because
 // several waiting senders may have been woken at once and would otherwise overfill it.
-func (c *Conn) enqueue(from gen.PID, e *encoder, w waiter) error {
+func (c *Conn) enqueue(e *encoder, w waiter) error {
 	c.mu.Lock()
-	if err := c.addToQueue(from, e, w); err != nil {
+	if err := c.addToQueue(e, w); err != nil {
 		c.mu.Unlock()
 		return err
 	}
@@ -57,14 +57,9 @@ func (c *Conn) enqueue(from gen.PID, e *encoder, w waiter) error {
 
 // addToQueue waits for room as w describes, and then queues an encoded signal. The caller holds mu, which is released while
 // waiting.
-func (c *Conn) addToQueue(from gen.PID, e *encoder, w waiter) error {
-	if w.ctx != nil && c.full() {
-		if w.begin != nil {
-			c.mu.Unlock()
-			w.begin(e.size())
-			c.mu.Lock()
-		}
-		if err := c.awaitRoom(w.ctx); err != nil {
+func (c *Conn) addToQueue(e *encoder, w waiter) error {
+	if w.ctx != nil && !c.hasRoomFor(e) {
+		if err := c.awaitRoomFor(e, w); err != nil {
 			return err
 		}
 	}
@@ -72,13 +67,26 @@ func (c *Conn) addToQueue(from gen.PID, e *encoder, w waiter) error {
 		return fmt.Errorf("send to %s: %w: %w", string(c.dialect.Peer.Name), ErrClosed, c.cause)
 	}
 	wasFull := c.full()
-	if err := c.out.add(from, e); err != nil {
+	if err := c.out.add(e); err != nil {
 		return err
 	}
 	if !wasFull && c.full() {
 		c.progress = time.Now()
 	}
 	return nil
+}
+
+// awaitRoomFor waits until the signal in e can be queued. The caller holds mu, which is released while waiting.
+func (c *Conn) awaitRoomFor(e *encoder, w waiter) error {
+	if w.begin != nil { // the sender accounts for the memory itself
+		c.mu.Unlock()
+		w.begin(e.size())
+		c.mu.Lock()
+	} else {
+		c.blocked++
+		defer func() { c.blocked-- }()
+	}
+	return c.await(w.ctx, func() bool { return c.hasRoomFor(e) })
 }
 
 // isGathering reports whether the queued signals may wait until the receive loop has handled its batch. The caller holds mu.
@@ -152,7 +160,7 @@ func (c *Conn) finish() bool {
 	if pending-c.cfg.SendLimit < c.excess { // the backlog has shrunk, so refund the budget; checkBacklog charges it
 		c.count(pending)
 	}
-	if !c.full() {
+	if c.hasRoomForFrames() {
 		c.makeRoom()
 	}
 	c.writing = pending > 0 || c.phase() != phaseOpen

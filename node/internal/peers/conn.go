@@ -234,6 +234,14 @@ func (c *Conn) SendEncoded(ctx context.Context, sig *dist.Signal, waits func(siz
 	}
 }
 
+// AwaitRoom waits until the send queue is below its limit; see dist.Conn.AwaitRoom.
+func (c *Conn) AwaitRoom(ctx context.Context) error {
+	if wire := c.wire.Load(); wire != nil {
+		return wire.AwaitRoom(ctx)
+	}
+	return nil
+}
+
 // Post sends a signal without blocking. Use it in Processes.Signal and while holding a lock.
 func (c *Conn) Post(sig *dist.Signal) error {
 	wire, full, err := c.route(sig)

@@ -75,8 +75,15 @@ func (d *Drainer) roundTrips(ctx context.Context) bool {
 	conns := d.linger.connectedCallers()
 	var wg sync.WaitGroup
 	for _, c := range conns {
-		// Any response will do, including an error. The call fails at once if the peer isn't a BEAM.
-		wg.Go(func() { _ = d.table.CallFunction(ctx, c, FunctionCall{Module: "erlang", Function: "node"}, nil) })
+		if c.LacksRPC() {
+			continue
+		}
+		wg.Go(func() {
+			// The call would overtake a large reply, and the exit signals that are queued behind it.
+			_ = c.AwaitRoom(ctx)
+			// Any response will do, including an error.
+			_ = d.table.CallFunction(ctx, c, FunctionCall{Module: "erlang", Function: "node"}, nil)
+		})
 	}
 	wg.Wait()
 	return len(conns) > 0

@@ -87,6 +87,7 @@ func (in *Inbound) callee() string { return in.table.label(in.To) }
 func (in *Inbound) message(value any) dist.Signal {
 	sig := dist.Signal{
 		Kind:    dist.KindSend,
+		Reply:   true,
 		From:    in.To,
 		To:      in.From,
 		Token:   in.Trace.Token(),
