@@ -91,7 +91,7 @@ func decode(data []byte) string {
 // setAll stores the options of a role, and returns a description of each unsupported one. text is the whole file.
 func (o *options) setAll(role string, list etf.List, text string) (unsupported []string, err error) {
 	for _, option := range list {
-		key, value, ok := pair(option)
+		key, value, ok := pair(packRaw(option))
 		if !ok {
 			key = gen.Atom(etf.FormatLimit(option, 60))
 		}
@@ -153,6 +153,14 @@ func pair(term any) (name gen.Atom, value any, ok bool) {
 	return name, t[1], ok
 }
 
+// packRaw converts the socket option {raw, Protocol, Number, Value} to a pair. It returns other options unchanged.
+func packRaw(option any) any {
+	if t, _ := option.(etf.Tuple); len(t) == 4 && t[0] == gen.Atom("raw") {
+		return etf.Tuple{t[0], t[1:]}
+	}
+	return option
+}
+
 var errUnsupported = errors.New("unsupported option")
 
 // set parses and stores the value of an option.
@@ -200,6 +208,11 @@ func (o *options) set(name gen.Atom, value any) error {
 		"log_level", "log_alert", "hibernate_after", "reuse_sessions", "reuse_session", "session_tickets",
 		"honor_cipher_order", "honor_ecc_order", "dh", "dhfile", "middlebox_comp_mode", "keep_secrets",
 		"sender_spawn_opts", "receiver_spawn_opts":
+	case "buffer", "recbuf", "sndbuf", "nodelay", "delay_send", "nopush", "read_ahead", "linger", "show_econnreset", "exit_on_close",
+		"keepalive", "keepcnt", "keepidle", "keepintvl", "user_timeout", "send_timeout", "send_timeout_close",
+		"high_watermark", "low_watermark", "high_msgq_watermark", "low_msgq_watermark",
+		"priority", "tos", "tclass", "ttl", "backlog", "reuseaddr", "reuseport", "reuseport_lb", "raw":
+		// These options only tune Erlang's own socket. Those that restrict who can connect, such as ip, must not be ignored.
 	default:
 		return errUnsupported
 	}

@@ -205,6 +205,7 @@ func TestParsesErlangOptionsFile(t *testing.T) {
 		{`[{client, [{crl_check, true}]}]`, "options not supported: crl_check of client"},
 		{`{server, []}`, "want [{server, ["},
 		{`[{peer, []}]`, "want [{server, ["},
+		{`[{server, [{buffer, 65536}, {nodelay, true}, {raw, 6, 4, <<1>>}, {ip, {10, 0, 0, 1}}]}]`, "options not supported: ip of server (line 1):"},
 		{`[{server, [inet6]}]`, "options not supported: inet6 of server"},
 		{`[{server, [{srp_identity, x}, {depth, 1}]}, {client, [{ktls, true}]}]`, "options not supported: srp_identity of server (line 1), ktls of client (line 1)"},
 		{`[{client, [{verify, yes}]}]`, "want verify_peer or verify_none"},
