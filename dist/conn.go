@@ -23,6 +23,7 @@ type Conn struct {
 	cfg     Config
 	dialect dialect
 	socket  *socket       // for non-blocking I/O; nil if nc doesn't support it
+	onWrite func(n int)   // see OnWrite; may be nil
 	wake    chan struct{} // tells the write loop to take over writing
 	done    chan struct{} // closed once nc has been closed
 
@@ -84,6 +85,10 @@ func NewConn(nc net.Conn, r Result, cfg Config) *Conn {
 	c.tickTime.Store(int64(cfg.TickTime))
 	return c
 }
+
+// OnWrite arranges for f to be called with the number of bytes after each write to the network. f must not block. Call OnWrite
+// before Serve.
+func (c *Conn) OnWrite(f func(n int)) { c.onWrite = f }
 
 // SetTickTime replaces Config.TickTime. Use it when the peer's net_ticktime becomes known only after connecting. If
 // the value changes, an idle connection sends a tick immediately. SetTickTime does nothing if d is not positive or

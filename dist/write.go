@@ -137,7 +137,7 @@ func (c *Conn) writeNow() {
 	c.batch = c.out.take()
 	c.mu.Unlock()
 	n := c.socket.write(c.batch[0])
-	c.bytesOut.Add(uint64(n))
+	c.wrote(n)
 	c.batch[0] = c.batch[0][n:]
 	if len(c.batch[0]) > 0 {
 		c.handOver() // the write loop writes the rest, and reports any error
@@ -146,6 +146,14 @@ func (c *Conn) writeNow() {
 	c.batch = nil
 	if c.finish() {
 		c.handOver()
+	}
+}
+
+// wrote records that n bytes have been written.
+func (c *Conn) wrote(n int) {
+	c.bytesOut.Add(uint64(n))
+	if c.onWrite != nil {
+		c.onWrite(n)
 	}
 }
 
@@ -205,7 +213,7 @@ func (c *Conn) flush(reason gen.Atom) bool {
 			return p == phaseOpen
 		}
 		n, err := c.batch.WriteTo(c.nc)
-		c.bytesOut.Add(uint64(n))
+		c.wrote(int(n))
 		if err != nil {
 			c.hangup(reason, err)
 			return false

@@ -155,13 +155,16 @@ type Config struct {
 	// zero, 1 MiB is used.
 	SendLimit int
 
-	// NoDelaySend stops the node from asking Erlang nodes to batch their writes to it.
+	// NoDelaySend stops the node from setting socket options on Erlang nodes.
 	//
 	// By default, the node asks a peer to batch its writes once the peer makes 100 calls to services or exported functions,
 	// or uploads 100 items, within a second. It uses net_kernel:setopts/2 to set the socket option delay_send on the peer's
 	// end of that one connection, provided that the peer runs OTP 25 or later. This nearly doubles the throughput for
 	// concurrent callers. In exchange, a message can be lost; see "Batched writes" in docs/reference.md. Connections with
 	// TLS are left alone, because Erlang already batches their writes.
+	//
+	// Likewise, once the node sends 1 MiB to such a peer within a second, it raises the peer's option buffer to 64 KiB, unless
+	// that is larger already. The peer then reads much faster, especially with TLS.
 	NoDelaySend bool
 
 	// MaxFrame is the maximum size of an incoming message in bytes. Larger messages are dropped; if the

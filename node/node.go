@@ -209,6 +209,7 @@ func (n *Node) startProcesses(context.Context) (err error) {
 		ChangeLevel:   n.cfg.PeerLogLevel,
 		Greeting:      n.kernel.InSync(),
 		Busy:          n.requestDelaySend,
+		SendsMuch:     n.requestBuffer,
 		Dial:          n.dial,
 		Processes:     connHandler{n},
 		Conn: dist.Config{

@@ -8,33 +8,38 @@ import (
 	"gonode/dist"
 )
 
-// A connection is busy once it has carried busyCalls calls within busyTime.
+// A connection is busy once it has carried busyCalls calls from the peer, or busyBytes bytes to the peer, within busyTime.
 const (
 	busyCalls = 100
+	busyBytes = 1 << 20
 	busyTime  = time.Second
 )
 
-// callRate detects when a connection becomes busy. It times the calls in groups of busyCalls.
-type callRate struct {
+// rate detects when a connection becomes busy. It counts calls or bytes in groups, and times each group.
+type rate struct {
 	busy atomic.Bool
 
 	mu    sync.Mutex
-	calls int       // number of calls in the current group
-	began time.Time // when the group's first call arrived
+	count int       // size of the current group
+	began time.Time // when the group began
 }
 
-// add counts a call. It returns true once, for the call that makes the connection busy.
-func (r *callRate) add() bool {
+// add counts n calls or bytes. It returns true once, for the first group that reaches limit within busyTime.
+func (r *rate) add(n, limit int) bool {
 	if r.busy.Load() {
 		return false
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.calls == 0 {
+	if r.count == 0 {
 		r.began = time.Now()
 	}
-	r.calls = (r.calls + 1) % busyCalls
-	if r.calls > 0 || time.Since(r.began) > busyTime {
+	r.count += n
+	if r.count < limit {
+		return false
+	}
+	r.count = 0
+	if time.Since(r.began) > busyTime {
 		return false
 	}
 	wasBusy := r.busy.Swap(true)
@@ -47,14 +52,25 @@ func (c *Conn) CountCall() {
 	if c == nil || c.isSelf {
 		return
 	}
-	if becameBusy := c.calls.add(); !becameBusy {
-		return
+	if becameBusy := c.calls.add(1, busyCalls); becameBusy {
+		c.startHook(c.Peer.peers.cfg.Busy)
 	}
+}
+
+// countWrite records that n bytes were written to the peer; see Config.SendsMuch.
+func (c *Conn) countWrite(n int) {
+	if becameBusy := c.written.add(n, busyBytes); becameBusy {
+		c.startHook(c.Peer.peers.cfg.SendsMuch)
+	}
+}
+
+// startHook calls hook in a new goroutine, unless it is nil or the node is stopping.
+func (c *Conn) startHook(hook func(*Conn)) {
 	ps := c.Peer.peers
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
-	if ps.cfg.Busy != nil && !ps.stopping {
-		ps.tasks.Go(func() { ps.cfg.Busy(c) }) // exits when the connection closes, at the latest
+	if hook != nil && !ps.stopping {
+		ps.tasks.Go(func() { hook(c) }) // exits when the connection closes, at the latest
 	}
 }
 

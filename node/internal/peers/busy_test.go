@@ -10,11 +10,11 @@ import (
 
 func TestHighCallRateIsReportedOnlyOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var r callRate
+		var r rate
 		count := func(calls int, pause time.Duration) (busy int) {
 			for range calls {
 				time.Sleep(pause)
-				if r.add() {
+				if r.add(1, busyCalls) {
 					busy++
 				}
 			}

@@ -23,7 +23,7 @@ import (
 	"gonode/internal/util/syserr"
 )
 
-// Config configures Peers. All fields but TLS, Greeting and Busy are required.
+// Config configures Peers. All fields but TLS, Greeting, Busy and SendsMuch are required.
 type Config struct {
 	Self          dist.Hello    // describes this node in handshakes
 	Cookie        string        // the secret shared with all peers
@@ -46,6 +46,9 @@ type Config struct {
 	// Busy is called once, in a new goroutine, for a connection that carries many calls; see Conn.CountCall. It must
 	// return when the connection ends.
 	Busy func(*Conn)
+
+	// SendsMuch is like Busy, for a connection on which this node sends much data.
+	SendsMuch func(*Conn)
 
 	// Dial opens a connection to a peer and calls shake, which runs the handshake. If that fails, Dial closes the
 	// connection.
@@ -244,6 +247,7 @@ func (ps *Peers) run(c *Conn, wire *dist.Conn) {
 	ps.cfg.Processes.Up(c)
 	close(c.ready)
 	ps.update(c.Name, func(p *Peer) { p.endAttempt(c, nil) })
+	wire.OnWrite(c.countWrite)
 	err := wire.Serve(func(sig *dist.Signal) error { return ps.cfg.Processes.Signal(c, sig) })
 	ps.update(c.Name, func(p *Peer) {
 		p.lost()

@@ -79,6 +79,8 @@ func (f *Flags) Config(a *cli.App, timeout time.Duration, targets ...string) (no
 		EventNames: []string{},
 		Logger:     a.ErrorLogger(),
 		Console:    a.Stderr,
+
+		NoDelaySend: true, // commands leave the sockets of other nodes alone
 	}, nil
 }
 
