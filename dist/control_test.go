@@ -34,102 +34,125 @@ var received = []struct {
 	message []any
 	want    Signal
 }{
-	{"LINK", etf.Tuple{1, pidA(1), pidB(2)}, nil, Signal{Kind: KindLink, From: pidA(1), To: pidB(2)}},
-	{"SEND", etf.Tuple{2, none, pidB(2)}, []any{"m"}, Signal{Kind: KindSend, To: pidB(2), Message: []byte("m")}},
-	{"SEND with a cookie", etf.Tuple{2, gen.Atom("monster"), pidB(2)}, []any{"m"}, Signal{Kind: KindSend, To: pidB(2), Message: []byte("m")}},
-	{"SEND with a number", etf.Tuple{2, 17, pidB(2)}, []any{"m"}, Signal{Kind: KindSend, To: pidB(2), Message: []byte("m")}},
-	{"EXIT", etf.Tuple{3, pidA(1), pidB(2), reason}, nil, Signal{Kind: KindExit, From: pidA(1), To: pidB(2), Message: reason}},
-	{"UNLINK", etf.Tuple{4, pidA(1), pidB(2)}, nil, Signal{Kind: KindUnlink, From: pidA(1), To: pidB(2)}},
-	{"REG_SEND", etf.Tuple{6, pidA(1), none, gen.Atom("rex")}, []any{args},
-		Signal{Kind: KindSend, From: pidA(1), Target: ToName, ToName: "rex", Message: args}},
-	{"GROUP_LEADER", etf.Tuple{7, pidA(1), pidB(2)}, nil, Signal{Kind: KindGroupLeader, GroupLeader: pidA(1), To: pidB(2)}},
-	{"EXIT2", etf.Tuple{8, pidA(1), pidB(2), reason}, nil, Signal{Kind: KindExit2, From: pidA(1), To: pidB(2), Message: reason}},
-	{"SEND_TT", etf.Tuple{12, none, pidB(2), token}, []any{args}, Signal{Kind: KindSend, To: pidB(2), Token: traced, Message: args}},
-	{"EXIT_TT", etf.Tuple{13, pidA(1), pidB(2), token, reason}, nil,
-		Signal{Kind: KindExit, From: pidA(1), To: pidB(2), Message: reason}},
-	{"REG_SEND_TT", etf.Tuple{16, pidA(1), none, gen.Atom("rex"), token}, []any{args},
-		Signal{Kind: KindSend, From: pidA(1), Target: ToName, ToName: "rex", Token: traced, Message: args}},
-	{"EXIT2_TT", etf.Tuple{18, pidA(1), pidB(2), token, reason}, nil,
-		Signal{Kind: KindExit2, From: pidA(1), To: pidB(2), Message: reason}},
-	{"MONITOR_P", etf.Tuple{19, pidA(1), pidB(2), refA(1)}, nil, Signal{Kind: KindMonitor, From: pidA(1), To: pidB(2), Ref: refA(1)}},
-	{"MONITOR_P by name", etf.Tuple{19, pidA(1), gen.Atom("x"), refA(1)}, nil,
-		Signal{Kind: KindMonitor, From: pidA(1), Target: ToName, ToName: "x", Ref: refA(1)}},
-	{"DEMONITOR_P", etf.Tuple{20, pidA(1), pidB(2), refA(1)}, nil, Signal{Kind: KindDemonitor, From: pidA(1), To: pidB(2), Ref: refA(1)}},
-	{"DEMONITOR_P by name", etf.Tuple{20, pidA(1), gen.Atom("x"), refA(1)}, nil,
-		Signal{Kind: KindDemonitor, From: pidA(1), Target: ToName, ToName: "x", Ref: refA(1)}},
-	{"MONITOR_P_EXIT", etf.Tuple{21, pidA(1), pidB(2), refB(1), reason}, nil,
-		Signal{Kind: KindDown, From: pidA(1), To: pidB(2), Ref: refB(1), Message: reason}},
-	{"MONITOR_P_EXIT by name", etf.Tuple{21, gen.Atom("x"), pidB(2), refB(1), reason}, nil,
-		Signal{Kind: KindDown, FromName: "x", To: pidB(2), Ref: refB(1), Message: reason}},
-	{"SEND_SENDER", etf.Tuple{22, pidA(1), pidB(2)}, []any{args}, Signal{Kind: KindSend, From: pidA(1), To: pidB(2), Message: args}},
-	{"SEND_SENDER_TT", etf.Tuple{23, pidA(1), pidB(2), token}, []any{args},
-		Signal{Kind: KindSend, From: pidA(1), To: pidB(2), Token: traced, Message: args}},
-	{"an invalid token", etf.Tuple{23, pidA(1), pidB(2), etf.Tuple{1, 2, -3, pidA(1), 0}}, []any{args},
-		Signal{Kind: KindSend, From: pidA(1), To: pidB(2), Message: args}},
-	{"the largest numbers in a token", etf.Tuple{23, pidA(1), pidB(2), etf.Tuple{1 << 58, 2, 1 << 58, pidA(1), 1 << 58}}, []any{args},
-		Signal{Kind: KindSend, From: pidA(1), To: pidB(2), Token: &Token{1 << 58, int64(2), 1 << 58, 1 << 58}, Message: args}},
-	{"a larger number in a token", etf.Tuple{23, pidA(1), pidB(2), etf.Tuple{1, 2, 1<<58 + 1, pidA(1), 0}}, []any{args},
-		Signal{Kind: KindSend, From: pidA(1), To: pidB(2), Message: args}},
-	{"PAYLOAD_EXIT", etf.Tuple{24, pidA(1), pidB(2)}, []any{reason}, Signal{Kind: KindExit, From: pidA(1), To: pidB(2), Message: reason}},
-	{"PAYLOAD_EXIT_TT", etf.Tuple{25, pidA(1), pidB(2), token}, []any{reason},
-		Signal{Kind: KindExit, From: pidA(1), To: pidB(2), Message: reason}},
-	{"PAYLOAD_EXIT2", etf.Tuple{26, pidA(1), pidB(2)}, []any{reason}, Signal{Kind: KindExit2, From: pidA(1), To: pidB(2), Message: reason}},
-	{"PAYLOAD_EXIT2_TT", etf.Tuple{27, pidA(1), pidB(2), token}, []any{reason},
-		Signal{Kind: KindExit2, From: pidA(1), To: pidB(2), Message: reason}},
-	{"PAYLOAD_MONITOR_P_EXIT", etf.Tuple{28, pidA(1), pidB(2), refB(1)}, []any{reason},
-		Signal{Kind: KindDown, From: pidA(1), To: pidB(2), Ref: refB(1), Message: reason}},
-	{"SPAWN_REQUEST", etf.Tuple{29, refA(1), pidA(1), pidA(2), etf.Tuple{gen.Atom("m"), gen.Atom("f"), 1}, etf.List{}}, []any{args},
-		Signal{Kind: KindSpawnRequest, Ref: refA(1), From: pidA(1), GroupLeader: pidA(2), Module: "m", Function: "f",
+	{name: "LINK", tuple: etf.Tuple{1, pidA(1), pidB(2)}, want: Signal{Kind: KindLink, From: pidA(1), To: pidB(2)}},
+	{name: "SEND", tuple: etf.Tuple{2, none, pidB(2)}, message: []any{"m"},
+		want: Signal{Kind: KindSend, To: pidB(2), Message: []byte("m")}},
+	{name: "SEND with a cookie", tuple: etf.Tuple{2, gen.Atom("monster"), pidB(2)}, message: []any{"m"},
+		want: Signal{Kind: KindSend, To: pidB(2), Message: []byte("m")}},
+	{name: "SEND with a number", tuple: etf.Tuple{2, 17, pidB(2)}, message: []any{"m"},
+		want: Signal{Kind: KindSend, To: pidB(2), Message: []byte("m")}},
+	{name: "EXIT", tuple: etf.Tuple{3, pidA(1), pidB(2), reason},
+		want: Signal{Kind: KindExit, From: pidA(1), To: pidB(2), Message: reason}},
+	{name: "UNLINK", tuple: etf.Tuple{4, pidA(1), pidB(2)}, want: Signal{Kind: KindUnlink, From: pidA(1), To: pidB(2)}},
+	{name: "REG_SEND", tuple: etf.Tuple{6, pidA(1), none, gen.Atom("rex")}, message: []any{args},
+		want: Signal{Kind: KindSend, From: pidA(1), Target: ToName, ToName: "rex", Message: args}},
+	{name: "GROUP_LEADER", tuple: etf.Tuple{7, pidA(1), pidB(2)},
+		want: Signal{Kind: KindGroupLeader, GroupLeader: pidA(1), To: pidB(2)}},
+	{name: "EXIT2", tuple: etf.Tuple{8, pidA(1), pidB(2), reason},
+		want: Signal{Kind: KindExit2, From: pidA(1), To: pidB(2), Message: reason}},
+	{name: "SEND_TT", tuple: etf.Tuple{12, none, pidB(2), token}, message: []any{args},
+		want: Signal{Kind: KindSend, To: pidB(2), Token: traced, Message: args}},
+	{name: "EXIT_TT", tuple: etf.Tuple{13, pidA(1), pidB(2), token, reason},
+		want: Signal{Kind: KindExit, From: pidA(1), To: pidB(2), Message: reason}},
+	{name: "REG_SEND_TT", tuple: etf.Tuple{16, pidA(1), none, gen.Atom("rex"), token}, message: []any{args},
+		want: Signal{Kind: KindSend, From: pidA(1), Target: ToName, ToName: "rex", Token: traced, Message: args}},
+	{name: "EXIT2_TT", tuple: etf.Tuple{18, pidA(1), pidB(2), token, reason},
+		want: Signal{Kind: KindExit2, From: pidA(1), To: pidB(2), Message: reason}},
+	{name: "MONITOR_P", tuple: etf.Tuple{19, pidA(1), pidB(2), refA(1)},
+		want: Signal{Kind: KindMonitor, From: pidA(1), To: pidB(2), Ref: refA(1)}},
+	{name: "MONITOR_P by name", tuple: etf.Tuple{19, pidA(1), gen.Atom("x"), refA(1)},
+		want: Signal{Kind: KindMonitor, From: pidA(1), Target: ToName, ToName: "x", Ref: refA(1)}},
+	{name: "DEMONITOR_P", tuple: etf.Tuple{20, pidA(1), pidB(2), refA(1)},
+		want: Signal{Kind: KindDemonitor, From: pidA(1), To: pidB(2), Ref: refA(1)}},
+	{name: "DEMONITOR_P by name", tuple: etf.Tuple{20, pidA(1), gen.Atom("x"), refA(1)},
+		want: Signal{Kind: KindDemonitor, From: pidA(1), Target: ToName, ToName: "x", Ref: refA(1)}},
+	{name: "MONITOR_P_EXIT", tuple: etf.Tuple{21, pidA(1), pidB(2), refB(1), reason},
+		want: Signal{Kind: KindDown, From: pidA(1), To: pidB(2), Ref: refB(1), Message: reason}},
+	{name: "MONITOR_P_EXIT by name", tuple: etf.Tuple{21, gen.Atom("x"), pidB(2), refB(1), reason},
+		want: Signal{Kind: KindDown, FromName: "x", To: pidB(2), Ref: refB(1), Message: reason}},
+	{name: "SEND_SENDER", tuple: etf.Tuple{22, pidA(1), pidB(2)}, message: []any{args},
+		want: Signal{Kind: KindSend, From: pidA(1), To: pidB(2), Message: args}},
+	{name: "SEND_SENDER_TT", tuple: etf.Tuple{23, pidA(1), pidB(2), token}, message: []any{args},
+		want: Signal{Kind: KindSend, From: pidA(1), To: pidB(2), Token: traced, Message: args}},
+	{name: "an invalid token", tuple: etf.Tuple{23, pidA(1), pidB(2), etf.Tuple{1, 2, -3, pidA(1), 0}}, message: []any{args},
+		want: Signal{Kind: KindSend, From: pidA(1), To: pidB(2), Message: args}},
+	{name: "the largest numbers in a token", tuple: etf.Tuple{23, pidA(1), pidB(2), etf.Tuple{1 << 58, 2, 1 << 58, pidA(1), 1 << 58}},
+		message: []any{args},
+		want:    Signal{Kind: KindSend, From: pidA(1), To: pidB(2), Token: &Token{1 << 58, int64(2), 1 << 58, 1 << 58}, Message: args}},
+	{name: "a larger number in a token", tuple: etf.Tuple{23, pidA(1), pidB(2), etf.Tuple{1, 2, 1<<58 + 1, pidA(1), 0}}, message: []any{args},
+		want: Signal{Kind: KindSend, From: pidA(1), To: pidB(2), Message: args}},
+	{name: "PAYLOAD_EXIT", tuple: etf.Tuple{24, pidA(1), pidB(2)}, message: []any{reason},
+		want: Signal{Kind: KindExit, From: pidA(1), To: pidB(2), Message: reason}},
+	{name: "PAYLOAD_EXIT_TT", tuple: etf.Tuple{25, pidA(1), pidB(2), token}, message: []any{reason},
+		want: Signal{Kind: KindExit, From: pidA(1), To: pidB(2), Message: reason}},
+	{name: "PAYLOAD_EXIT2", tuple: etf.Tuple{26, pidA(1), pidB(2)}, message: []any{reason},
+		want: Signal{Kind: KindExit2, From: pidA(1), To: pidB(2), Message: reason}},
+	{name: "PAYLOAD_EXIT2_TT", tuple: etf.Tuple{27, pidA(1), pidB(2), token}, message: []any{reason},
+		want: Signal{Kind: KindExit2, From: pidA(1), To: pidB(2), Message: reason}},
+	{name: "PAYLOAD_MONITOR_P_EXIT", tuple: etf.Tuple{28, pidA(1), pidB(2), refB(1)}, message: []any{reason},
+		want: Signal{Kind: KindDown, From: pidA(1), To: pidB(2), Ref: refB(1), Message: reason}},
+	{name: "SPAWN_REQUEST", tuple: etf.Tuple{29, refA(1), pidA(1), pidA(2), etf.Tuple{gen.Atom("m"), gen.Atom("f"), 1}, etf.List{}},
+		message: []any{args},
+		want: Signal{Kind: KindSpawnRequest, Ref: refA(1), From: pidA(1), GroupLeader: pidA(2), Module: "m", Function: "f",
 			Arity:   1,
 			Options: etf.List{}, Message: args}},
-	{"SPAWN_REQUEST_TT", etf.Tuple{30, refA(1), pidA(1), pidA(2), etf.Tuple{gen.Atom("m"), gen.Atom("f"), 1}, etf.List{}, token}, []any{args},
-		Signal{Kind: KindSpawnRequest, Ref: refA(1), From: pidA(1), GroupLeader: pidA(2), Module: "m", Function: "f",
+	{name: "SPAWN_REQUEST_TT", tuple: etf.Tuple{30, refA(1), pidA(1), pidA(2), etf.Tuple{gen.Atom("m"), gen.Atom("f"), 1}, etf.List{}, token},
+		message: []any{args},
+		want: Signal{Kind: KindSpawnRequest, Ref: refA(1), From: pidA(1), GroupLeader: pidA(2), Module: "m", Function: "f",
 			Arity:   1,
 			Options: etf.List{}, Token: traced, Message: args}},
-	{"SPAWN_REPLY", etf.Tuple{31, refB(1), pidB(2), 3, pidA(1)}, nil,
-		Signal{Kind: KindSpawnReply, Ref: refB(1), To: pidB(2), SpawnFlags: SpawnLinked | SpawnMonitored, Result: pidA(1)}},
-	{"SPAWN_REPLY_TT", etf.Tuple{32, refB(1), pidB(2), 0, gen.Atom("badopt"), token}, nil,
-		Signal{Kind: KindSpawnReply, Ref: refB(1), To: pidB(2), Token: traced, Result: gen.Atom("badopt")}},
-	{"ALIAS_SEND", etf.Tuple{33, pidA(1), refB(5)}, []any{args}, Signal{Kind: KindSend, From: pidA(1), Target: ToAlias, ToAlias: refB(5), Message: args}},
-	{"ALIAS_SEND_TT", etf.Tuple{34, pidA(1), refB(5), token}, []any{args},
-		Signal{Kind: KindSend, From: pidA(1), Target: ToAlias, ToAlias: refB(5), Token: traced, Message: args}},
-	{"UNLINK_ID", etf.Tuple{35, uint64(1<<64 - 1), pidA(1), pidB(2)}, nil, Signal{Kind: KindUnlinkID, ID: 1<<64 - 1, From: pidA(1), To: pidB(2)}},
-	{"UNLINK_ID_ACK", etf.Tuple{36, 1 << 40, pidA(1), pidB(2)}, nil, Signal{Kind: KindUnlinkAck, ID: 1 << 40, From: pidA(1), To: pidB(2)}},
+	{name: "SPAWN_REPLY", tuple: etf.Tuple{31, refB(1), pidB(2), 3, pidA(1)},
+		want: Signal{Kind: KindSpawnReply, Ref: refB(1), To: pidB(2), SpawnFlags: SpawnLinked | SpawnMonitored, Result: pidA(1)}},
+	{name: "SPAWN_REPLY_TT", tuple: etf.Tuple{32, refB(1), pidB(2), 0, gen.Atom("badopt"), token},
+		want: Signal{Kind: KindSpawnReply, Ref: refB(1), To: pidB(2), Token: traced, Result: gen.Atom("badopt")}},
+	{name: "ALIAS_SEND", tuple: etf.Tuple{33, pidA(1), refB(5)}, message: []any{args},
+		want: Signal{Kind: KindSend, From: pidA(1), Target: ToAlias, ToAlias: refB(5), Message: args}},
+	{name: "ALIAS_SEND_TT", tuple: etf.Tuple{34, pidA(1), refB(5), token}, message: []any{args},
+		want: Signal{Kind: KindSend, From: pidA(1), Target: ToAlias, ToAlias: refB(5), Token: traced, Message: args}},
+	{name: "UNLINK_ID", tuple: etf.Tuple{35, uint64(1<<64 - 1), pidA(1), pidB(2)},
+		want: Signal{Kind: KindUnlinkID, ID: 1<<64 - 1, From: pidA(1), To: pidB(2)}},
+	{name: "UNLINK_ID_ACK", tuple: etf.Tuple{36, 1 << 40, pidA(1), pidB(2)},
+		want: Signal{Kind: KindUnlinkAck, ID: 1 << 40, From: pidA(1), To: pidB(2)}},
 
-	{"37 to a pid", etf.Tuple{37, 0, pidA(1), pidB(2)}, []any{args}, Signal{Kind: KindSend, From: pidA(1), To: pidB(2), Message: args}},
-	{"37 priority", etf.Tuple{37, 1, pidA(1), pidB(2)}, []any{args}, Signal{Kind: KindSend, From: pidA(1), To: pidB(2), Priority: true, Message: args}},
-	{"37 to an alias", etf.Tuple{37, 4, pidA(1), refB(5)}, []any{args},
-		Signal{Kind: KindSend, From: pidA(1), Target: ToAlias, ToAlias: refB(5), Message: args}},
-	{"37 to a name", etf.Tuple{37, 9, pidA(1), gen.Atom("x")}, []any{args},
-		Signal{Kind: KindSend, From: pidA(1), Target: ToName, ToName: "x", Priority: true, Message: args}},
-	{"37 token", etf.Tuple{37, 6, pidA(1), refB(5), token}, []any{args},
-		Signal{Kind: KindSend, From: pidA(1), Target: ToAlias, ToAlias: refB(5), Token: traced, Message: args}},
-	{"37 exit", etf.Tuple{37, 17, pidA(1), pidB(2)}, []any{reason}, Signal{Kind: KindExit2, From: pidA(1), To: pidB(2), Priority: true, Message: reason}},
-	{"37 exit to a name", etf.Tuple{37, 24, pidA(1), gen.Atom("x")}, []any{reason},
-		Signal{Kind: KindExit2, From: pidA(1), Target: ToName, ToName: "x", Message: reason}},
-	{"37 with an element of the future", etf.Tuple{37, 1 << 20, pidA(1), pidB(2), token, "more"}, []any{args},
-		Signal{Kind: KindSend, From: pidA(1), To: pidB(2), Message: args}},
-	{"37 token and more", etf.Tuple{37, 2, pidA(1), pidB(2), token, "more"}, []any{args},
-		Signal{Kind: KindSend, From: pidA(1), To: pidB(2), Token: traced, Message: args}},
-	{"37 with flags beyond 64 bits", etf.Tuple{37, new(big.Int).Or(new(big.Int).Lsh(big.NewInt(1), 70), big.NewInt(1)), pidA(1), pidB(2)},
-		[]any{args}, Signal{Kind: KindSend, From: pidA(1), To: pidB(2), Priority: true, Message: args}},
+	{name: "37 to a pid", tuple: etf.Tuple{37, 0, pidA(1), pidB(2)}, message: []any{args},
+		want: Signal{Kind: KindSend, From: pidA(1), To: pidB(2), Message: args}},
+	{name: "37 priority", tuple: etf.Tuple{37, 1, pidA(1), pidB(2)}, message: []any{args},
+		want: Signal{Kind: KindSend, From: pidA(1), To: pidB(2), Priority: true, Message: args}},
+	{name: "37 to an alias", tuple: etf.Tuple{37, 4, pidA(1), refB(5)}, message: []any{args},
+		want: Signal{Kind: KindSend, From: pidA(1), Target: ToAlias, ToAlias: refB(5), Message: args}},
+	{name: "37 to a name", tuple: etf.Tuple{37, 9, pidA(1), gen.Atom("x")}, message: []any{args},
+		want: Signal{Kind: KindSend, From: pidA(1), Target: ToName, ToName: "x", Priority: true, Message: args}},
+	{name: "37 token", tuple: etf.Tuple{37, 6, pidA(1), refB(5), token}, message: []any{args},
+		want: Signal{Kind: KindSend, From: pidA(1), Target: ToAlias, ToAlias: refB(5), Token: traced, Message: args}},
+	{name: "37 exit", tuple: etf.Tuple{37, 17, pidA(1), pidB(2)}, message: []any{reason},
+		want: Signal{Kind: KindExit2, From: pidA(1), To: pidB(2), Priority: true, Message: reason}},
+	{name: "37 exit to a name", tuple: etf.Tuple{37, 24, pidA(1), gen.Atom("x")}, message: []any{reason},
+		want: Signal{Kind: KindExit2, From: pidA(1), Target: ToName, ToName: "x", Message: reason}},
+	{name: "37 with an element of the future", tuple: etf.Tuple{37, 1 << 20, pidA(1), pidB(2), token, "more"}, message: []any{args},
+		want: Signal{Kind: KindSend, From: pidA(1), To: pidB(2), Message: args}},
+	{name: "37 token and more", tuple: etf.Tuple{37, 2, pidA(1), pidB(2), token, "more"}, message: []any{args},
+		want: Signal{Kind: KindSend, From: pidA(1), To: pidB(2), Token: traced, Message: args}},
+	{name: "37 with flags beyond 64 bits", tuple: etf.Tuple{37, new(big.Int).Or(new(big.Int).Lsh(big.NewInt(1), 70), big.NewInt(1)), pidA(1), pidB(2)},
+		message: []any{args}, want: Signal{Kind: KindSend, From: pidA(1), To: pidB(2), Priority: true, Message: args}},
 }
 
 func TestDecodesControlMessages(t *testing.T) {
 	for _, tc := range received {
-		frame := control(t, tc.tuple, tc.message...)
-		in := newHalf(t, plain, Config{}).in
-		for range 2 {
-			s := Signal{Kind: KindDown, FromName: "left over"}
-			whole, err := in.frame(frame, &s)
-			require.NoError(t, err, tc.name)
-			require.True(t, whole)
-			require.Equal(t, tc.want, s, tc.name)
-		}
-		for n := 1; n < len(frame); n++ {
-			_, err := newHalf(t, plain, Config{}).in.frame(frame[:n], new(Signal))
-			require.ErrorIs(t, err, errFrame, "%s: %d bytes", tc.name, n)
-		}
+		t.Run(tc.name, func(t *testing.T) {
+			frame := control(t, tc.tuple, tc.message...)
+			in := newHalf(t, plain, Config{}).in
+			for range 2 {
+				s := Signal{Kind: KindDown, FromName: "left over"}
+				whole, err := in.frame(frame, &s)
+				require.NoError(t, err)
+				require.True(t, whole)
+				require.Equal(t, tc.want, s)
+			}
+			for n := 1; n < len(frame); n++ {
+				_, err := newHalf(t, plain, Config{}).in.frame(frame[:n], new(Signal))
+				require.ErrorIs(t, err, errFrame, "%d bytes", n)
+			}
+		})
 	}
 }
 
@@ -165,8 +188,10 @@ func TestInvalidControlMessagesAreRejected(t *testing.T) {
 		"compressed":              append(control(t, etf.Tuple{22, pidA(1), pidB(1)}), 131, 80, 0, 0, 0, 1, 0),
 		"huge tuple":              {112, 131, 105, 255, 255, 255, 255, 97, 1},
 	} {
-		_, err := newHalf(t, plain, Config{}).in.frame(b, new(Signal))
-		require.ErrorIs(t, err, errFrame, name)
+		t.Run(name, func(t *testing.T) {
+			_, err := newHalf(t, plain, Config{}).in.frame(b, new(Signal))
+			require.ErrorIs(t, err, errFrame)
+		})
 	}
 	_, err := newHalf(t, plain, Config{}).in.frame(control(t, etf.Tuple{22, pidA(1), 7}, args), new(Signal))
 	require.EqualError(t, err, "malformed frame: operation 22: etf: invalid term at byte 23: expected a pid, not tag 97")

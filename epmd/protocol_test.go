@@ -76,10 +76,10 @@ func TestRegisterResponse(t *testing.T) {
 		hex      string
 		creation uint32
 	}{
-		{6, true, "76 00 6b04f022", 0x6b04f022},
-		{6, false, "76 01 00000063", 0},
-		{5, true, "79 00 0002", 2}, // from a real epmd
-		{5, false, "79 01 0063", 0},
+		{version: 6, ok: true, hex: "76 00 6b04f022", creation: 0x6b04f022},
+		{version: 6, hex: "76 01 00000063"},
+		{version: 5, ok: true, hex: "79 00 0002", creation: 2}, // from a real epmd
+		{version: 5, hex: "79 01 0063"},
 	} {
 		b := appendRegistered(nil, tt.version, tt.ok, 0x6b04f022)
 		require.Equal(t, unhex(t, tt.hex), b)

@@ -17,14 +17,14 @@ func TestIdentityTranslatesPIDs(t *testing.T) {
 		pid                   gen.PID
 		num, serial, creation uint32
 	}{
-		{"core process", gen.PID{Node: "go@h", ID: 1, Creation: id.Runtime}, 1, 0, 7},
-		{"first process", gen.PID{Node: "go@h", ID: 1000, Creation: id.Runtime}, 1000, 0, 7},
-		{"last of a serial", gen.PID{Node: "go@h", ID: 32767, Creation: id.Runtime}, 32767, 0, 7},
-		{"next serial", gen.PID{Node: "go@h", ID: 32768, Creation: id.Runtime}, 0, 1, 7},
-		{"largest", gen.PID{Node: "go@h", ID: 1<<47 - 1, Creation: id.Runtime}, 32767, 1<<32 - 1, 7},
-		{"our node, earlier life", gen.PID{Node: "go@h", ID: 3<<32 | 5, Creation: oldIncarnation | 6}, 5, 3, 6},
-		{"our node, invented id", gen.PID{Node: "go@h", ID: 3<<32 | 32768, Creation: oldIncarnation | 7}, 32768, 3, 7},
-		{"other node", gen.PID{Node: "b@h", ID: 3<<32 | 70000, Creation: 7}, 70000, 3, 7},
+		{name: "core process", pid: gen.PID{Node: "go@h", ID: 1, Creation: id.Runtime}, num: 1, serial: 0, creation: 7},
+		{name: "first process", pid: gen.PID{Node: "go@h", ID: 1000, Creation: id.Runtime}, num: 1000, serial: 0, creation: 7},
+		{name: "last of a serial", pid: gen.PID{Node: "go@h", ID: 32767, Creation: id.Runtime}, num: 32767, serial: 0, creation: 7},
+		{name: "next serial", pid: gen.PID{Node: "go@h", ID: 32768, Creation: id.Runtime}, num: 0, serial: 1, creation: 7},
+		{name: "largest", pid: gen.PID{Node: "go@h", ID: 1<<47 - 1, Creation: id.Runtime}, num: 32767, serial: 1<<32 - 1, creation: 7},
+		{name: "our node, earlier life", pid: gen.PID{Node: "go@h", ID: 3<<32 | 5, Creation: oldIncarnation | 6}, num: 5, serial: 3, creation: 6},
+		{name: "our node, invented id", pid: gen.PID{Node: "go@h", ID: 3<<32 | 32768, Creation: oldIncarnation | 7}, num: 32768, serial: 3, creation: 7},
+		{name: "other node", pid: gen.PID{Node: "b@h", ID: 3<<32 | 70000, Creation: 7}, num: 70000, serial: 3, creation: 7},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

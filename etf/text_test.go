@@ -18,22 +18,22 @@ func TestText(t *testing.T) {
 		data string // the result of ioData
 		isIO bool
 	}{
-		{"abc", "abc", true, "abc", true},
-		{[]byte("é"), "é", true, "é", true},
-		{[]byte{0xe9}, "", false, "\xe9", true},
-		{List{}, "", true, "", true},
-		{List{'a', 0xe9}, "aé", true, "a\xe9", true},
-		{List{0x439}, "й", true, "", false},
-		{List{List{'a', "b"}, []byte("c")}, "abc", true, "abc", true},
-		{ImproperList{[]any{'a'}, []byte("b")}, "ab", true, "ab", true},
-		{ImproperList{[]any{'a'}, 'b'}, "", false, "", false},
-		{List{-1}, "", false, "", false},
-		{List{0xd800}, "", false, "", false},
-		{List{int64(math.MaxInt64)}, "", false, "", false},
-		{List{gen.Atom("a")}, "", false, "", false},
-		{gen.Atom("a"), "", false, "", false},
-		{Tuple{}, "", false, "", false},
-		{BitString{[]byte{1}, 3}, "", false, "", false},
+		{term: "abc", text: "abc", ok: true, data: "abc", isIO: true},
+		{term: []byte("é"), text: "é", ok: true, data: "é", isIO: true},
+		{term: []byte{0xe9}, data: "\xe9", isIO: true},
+		{term: List{}, ok: true, isIO: true},
+		{term: List{'a', 0xe9}, text: "aé", ok: true, data: "a\xe9", isIO: true},
+		{term: List{0x439}, text: "й", ok: true},
+		{term: List{List{'a', "b"}, []byte("c")}, text: "abc", ok: true, data: "abc", isIO: true},
+		{term: ImproperList{[]any{'a'}, []byte("b")}, text: "ab", ok: true, data: "ab", isIO: true},
+		{term: ImproperList{[]any{'a'}, 'b'}},
+		{term: List{-1}},
+		{term: List{0xd800}},
+		{term: List{int64(math.MaxInt64)}},
+		{term: List{gen.Atom("a")}},
+		{term: gen.Atom("a")},
+		{term: Tuple{}},
+		{term: BitString{[]byte{1}, 3}},
 	} {
 		text, ok := Text(tt.term)
 		require.Equal(t, tt.ok, ok, "%v", tt.term)

@@ -292,12 +292,12 @@ func TestDataLossInOpaqueEmbeddedStructsIsDetected(t *testing.T) {
 		in                    any
 		isRefused, isReported bool
 	}{
-		{priced{Amount: Amount{250}}, true, true},
-		{buffered{Buffer: bytes.NewBufferString("a")}, true, true},
-		{buffered{}, false, true},
-		{count, false, true},
-		{lock, false, false},
-		{omitted{Amount: Amount{250}}, false, false},
+		{in: priced{Amount: Amount{250}}, isRefused: true, isReported: true},
+		{in: buffered{Buffer: bytes.NewBufferString("a")}, isRefused: true, isReported: true},
+		{in: buffered{}, isReported: true},
+		{in: count, isReported: true},
+		{in: lock},
+		{in: omitted{Amount: Amount{250}}},
 	} {
 		term, err := termOf(tt.in)
 		if tt.isRefused {

@@ -102,16 +102,16 @@ func TestBacklogIsSevereOnlyIfStuckOrCallersFail(t *testing.T) {
 		callers, stayed int64
 		want            string
 	}{
-		{"a nightly import", [3]int64{19000, 17000, 15000}, 50000, 0, 0, Warn},
-		{"one caller waits for the import", [3]int64{19000, 17000, 15000}, 50000, 1, 1, Warn},
-		{"casts arrive faster than they are handled", [3]int64{15000, 17000, 19000}, 50000, 0, 0, Warn},
-		{"a timer fires during a long query", [3]int64{1, 1, 1}, 0, 0, 0, Warn},
-		{"a short queue that moves", [3]int64{40, 30, 45}, 50000, 45, 1, ""},
-		{"a throttled batch", [3]int64{15, 15, 15}, 50, 16, 12, Warn},
-		{"no caller is served", [3]int64{15, 15, 15}, 0, 16, 16, Bad},
-		{"a long mailbox is stuck", [3]int64{20000, 20000, 20000}, 3, 0, 0, Bad},
-		{"callers give up", [3]int64{150, 300, 450}, 50000, 100, 70, Bad},
-		{"callers give up, with little traffic", [3]int64{10, 15, 20}, 0, 3, 2, Bad},
+		{name: "a nightly import", messages: [3]int64{19000, 17000, 15000}, work: 50000, callers: 0, stayed: 0, want: Warn},
+		{name: "one caller waits for the import", messages: [3]int64{19000, 17000, 15000}, work: 50000, callers: 1, stayed: 1, want: Warn},
+		{name: "casts arrive faster than they are handled", messages: [3]int64{15000, 17000, 19000}, work: 50000, callers: 0, stayed: 0, want: Warn},
+		{name: "a timer fires during a long query", messages: [3]int64{1, 1, 1}, work: 0, callers: 0, stayed: 0, want: Warn},
+		{name: "a short queue that moves", messages: [3]int64{40, 30, 45}, work: 50000, callers: 45, stayed: 1, want: ""},
+		{name: "a throttled batch", messages: [3]int64{15, 15, 15}, work: 50, callers: 16, stayed: 12, want: Warn},
+		{name: "no caller is served", messages: [3]int64{15, 15, 15}, work: 0, callers: 16, stayed: 16, want: Bad},
+		{name: "a long mailbox is stuck", messages: [3]int64{20000, 20000, 20000}, work: 3, callers: 0, stayed: 0, want: Bad},
+		{name: "callers give up", messages: [3]int64{150, 300, 450}, work: 50000, callers: 100, stayed: 70, want: Bad},
+		{name: "callers give up, with little traffic", messages: [3]int64{10, 15, 20}, work: 0, callers: 3, stayed: 2, want: Bad},
 	} {
 		var samples []Sample
 		for i, messages := range tt.messages {

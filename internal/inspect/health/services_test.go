@@ -17,11 +17,14 @@ func TestStuckAndSlowServicesAreReported(t *testing.T) {
 		canceled int64 // the part of finished whose callers have given up
 		want     string
 	}{
-		{"it hangs", 499, 0, 0, "The service is stuck: 1 call is running, and none has finished recently. Its slowest function is sum, for which callers wait 2s on average."},
-		{"too slow", 499, 50, 0, "Calls arrive faster than the service can handle them, so callers time out while they wait. Its slowest function is sum, for which callers wait 2s on average."},
-		{"busy", 499, 500, 0, ""},
-		{"it hangs, and callers retry", 499, 500, 500, "The service is stuck: 1 call is running, and none has finished recently. Its slowest function is sum, for which callers wait 2s on average."},
-		{"a few wait", 9, 0, 0, ""},
+		{name: "it hangs", waiting: 499, finished: 0, canceled: 0,
+			want: "The service is stuck: 1 call is running, and none has finished recently. Its slowest function is sum, for which callers wait 2s on average."},
+		{name: "too slow", waiting: 499, finished: 50, canceled: 0,
+			want: "Calls arrive faster than the service can handle them, so callers time out while they wait. Its slowest function is sum, for which callers wait 2s on average."},
+		{name: "busy", waiting: 499, finished: 500, canceled: 0, want: ""},
+		{name: "it hangs, and callers retry", waiting: 499, finished: 500, canceled: 500,
+			want: "The service is stuck: 1 call is running, and none has finished recently. Its slowest function is sum, for which callers wait 2s on average."},
+		{name: "a few wait", waiting: 9, finished: 0, canceled: 0, want: ""},
 	} {
 		n := healthyNode("prices@h", eachPulse(func(i int, p *Pulse) {
 			p.Services = []contract.Calls{{

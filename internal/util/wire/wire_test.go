@@ -56,7 +56,12 @@ func TestCount(t *testing.T) {
 		want int
 		ok   bool
 	}{
-		{0, 1, 0, true}, {4, 1, 4, true}, {5, 1, 0, false}, {2, 2, 2, true}, {3, 2, 0, false}, {1 << 63, 2, 0, false},
+		{n: 0, min: 1, want: 0, ok: true},
+		{n: 4, min: 1, want: 4, ok: true},
+		{n: 5, min: 1, want: 0},
+		{n: 2, min: 2, want: 2, ok: true},
+		{n: 3, min: 2, want: 0},
+		{n: 1 << 63, min: 2, want: 0},
 	} {
 		r := NewReader(make([]byte, 4))
 		require.Equal(t, test.want, r.Count(test.n, test.min), "%+v", test)

@@ -18,15 +18,15 @@ func TestInitConnectListsKnownNodes(t *testing.T) {
 		ok      bool
 	}{
 		"OTP 25": {
-			true,
-			"{init_connect, {8, {1, 2}}, 'b@h', {locker, no_longer_a_pid, #{'a@h' => 8, {connection_id, 'a@h'} => 5, {pending, 'c@h'} => 8}, pid}}",
-			[]gen.Atom{"a@h"}, true,
+			cast:    true,
+			message: "{init_connect, {8, {1, 2}}, 'b@h', {locker, no_longer_a_pid, #{'a@h' => 8, {connection_id, 'a@h'} => 5, {pending, 'c@h'} => 8}, pid}}",
+			known:   []gen.Atom{"a@h"}, ok: true,
 		},
-		"OTP 23":          {true, "{init_connect, {5, 1}, 'b@h', {locker, x, ['a@h', 'c@h'], pid}}", []gen.Atom{"a@h", "c@h"}, true},
-		"unknown locker":  {true, "{init_connect, {9, 1}, 'b@h', something}", nil, true},
-		"another message": {true, "{in_sync, 'b@h', true}", nil, false},
-		"not a cast":      {false, "{init_connect, {8, 1}, 'b@h', x}", nil, false},
-		"nonsense":        {true, "17", nil, false},
+		"OTP 23":          {cast: true, message: "{init_connect, {5, 1}, 'b@h', {locker, x, ['a@h', 'c@h'], pid}}", known: []gen.Atom{"a@h", "c@h"}, ok: true},
+		"unknown locker":  {cast: true, message: "{init_connect, {9, 1}, 'b@h', something}", ok: true},
+		"another message": {cast: true, message: "{in_sync, 'b@h', true}"},
+		"not a cast":      {cast: false, message: "{init_connect, {8, 1}, 'b@h', x}"},
+		"nonsense":        {cast: true, message: "17"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			known, ok := parseInitConnect(process.Message{Cast: test.cast, Body: parse(t, test.message)})

@@ -17,18 +17,23 @@ func TestSpawnOfUnknownFunctionFailsAsInErlang(t *testing.T) {
 		link, monitor    bool
 		exit             string
 	}{
-		"plain":     {"m", "f", "[1, 2]", "[]", false, false, "{undef, [{m, f, [1, 2], []}]}"},
-		"monitored": {"m", "f", "[]", "[monitor, {priority, high}]", false, true, "{undef, [{m, f, [], []}]}"},
-		"linked":    {"m", "f", "[]", "[link]", true, false, "{undef, [{m, f, [], []}]}"},
-		"erpc call": {"erpc", "execute_call", "[res, lists, seq, [1, 3]]", "[monitor]", false, true, "{res, error, undef, [{lists, seq, [1, 3], []}]}"},
-		"erpc cast": {"erpc", "execute_cast", "[lists, seq, [1, 3]]", "[]", false, false, "{undef, [{lists, seq, [1, 3], []}]}"},
-		"erpc fun":  {"erpc", "execute_call", "[res, 1, 2, []]", "[monitor]", false, true, "{res, error, {erpc, badarg}}"},
-		"erpc call, improper": {"erpc", "execute_call", "[res, lists, seq, [1|3]]", "[monitor]", false, true,
-			"{res, error, badarg, [{erlang, apply, [lists, seq, [1|3]], []}]}"},
-		"erpc cast, improper": {"erpc", "execute_cast", "[lists, seq, [1|3]]", "[]", false, false,
-			"{badarg, [{erlang, apply, [lists, seq, [1|3]], []}]}"},
-		"proc_lib":   {"proc_lib", "init_p", "[parent, [], m, f, [1]]", "[link]", true, false, "{undef, [{m, f, [1], []}]}"},
-		"other erpc": {"erpc", "execute_other", "[]", "[]", false, false, "{undef, [{erpc, execute_other, [], []}]}"},
+		"plain":     {module: "m", function: "f", args: "[1, 2]", options: "[]", exit: "{undef, [{m, f, [1, 2], []}]}"},
+		"monitored": {module: "m", function: "f", args: "[]", options: "[monitor, {priority, high}]", monitor: true, exit: "{undef, [{m, f, [], []}]}"},
+		"linked":    {module: "m", function: "f", args: "[]", options: "[link]", link: true, exit: "{undef, [{m, f, [], []}]}"},
+		"erpc call": {module: "erpc", function: "execute_call", args: "[res, lists, seq, [1, 3]]", options: "[monitor]", monitor: true,
+			exit: "{res, error, undef, [{lists, seq, [1, 3], []}]}"},
+		"erpc cast": {module: "erpc", function: "execute_cast", args: "[lists, seq, [1, 3]]", options: "[]",
+			exit: "{undef, [{lists, seq, [1, 3], []}]}"},
+		"erpc fun": {module: "erpc", function: "execute_call", args: "[res, 1, 2, []]", options: "[monitor]", monitor: true,
+			exit: "{res, error, {erpc, badarg}}"},
+		"erpc call, improper": {module: "erpc", function: "execute_call", args: "[res, lists, seq, [1|3]]", options: "[monitor]", monitor: true,
+			exit: "{res, error, badarg, [{erlang, apply, [lists, seq, [1|3]], []}]}"},
+		"erpc cast, improper": {module: "erpc", function: "execute_cast", args: "[lists, seq, [1|3]]", options: "[]",
+			exit: "{badarg, [{erlang, apply, [lists, seq, [1|3]], []}]}"},
+		"proc_lib": {module: "proc_lib", function: "init_p", args: "[parent, [], m, f, [1]]", options: "[link]", link: true,
+			exit: "{undef, [{m, f, [1], []}]}"},
+		"other erpc": {module: "erpc", function: "execute_other", args: "[]", options: "[]",
+			exit: "{undef, [{erpc, execute_other, [], []}]}"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			args := parse(t, test.args)

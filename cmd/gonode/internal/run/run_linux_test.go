@@ -65,13 +65,13 @@ func TestNodeEventsAppearOnceOnSharedTerminal(t *testing.T) {
 		flags          string
 		up, down       bool // whether the log should contain "node up" and "node down"
 	}{
-		{"terminal", true, true, "", false, false},
-		{"waiting for members", true, true, "--wait forever --min-members 1", true, false},
-		{"debug level", true, true, "--log-level debug", true, true},
-		{"output without up and down", true, true, "-o name", true, true},
-		{"redirected log", true, false, "", true, true},
-		{"redirected output", false, true, "", true, true},
-		{"no terminal", false, false, "", true, true},
+		{name: "terminal", stdout: true, stderr: true},
+		{name: "waiting for members", stdout: true, stderr: true, flags: "--wait forever --min-members 1", up: true},
+		{name: "debug level", stdout: true, stderr: true, flags: "--log-level debug", up: true, down: true},
+		{name: "output without up and down", stdout: true, stderr: true, flags: "-o name", up: true, down: true},
+		{name: "redirected log", stdout: true, up: true, down: true},
+		{name: "redirected output", stderr: true, up: true, down: true},
+		{name: "no terminal", up: true, down: true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			output, stdout := openOutput(t, tt.stdout)
