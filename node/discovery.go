@@ -123,20 +123,13 @@ func (n *Node) checkLoopbackName(name string, err error) error {
 	}
 	alive, host, _ := strings.Cut(name, "@")
 	isLoopback := host == "localhost" || net.ParseIP(host).IsLoopback()
-	if !isLoopback || !isAnnounced(n.engine.Explain(name).Wants) {
+	if !isLoopback || !slices.ContainsFunc(n.engine.Explain(name).Wants, engine.Want.IsAnnounced) {
 		return nil
 	}
 	return &advisedError{
 		dist.NameError(name + " has announced itself, but is not registered on this host, and other hosts can't use a name with a loopback address"),
 		"rename that node to " + alive + "@HOST, where HOST is its address in the network; in a Mix release, set RELEASE_NODE",
 	}
-}
-
-// isAnnounced reports whether a source has received a heartbeat from a node, which shows that the node is running.
-func isAnnounced(wants []engine.Want) bool {
-	return slices.ContainsFunc(wants, func(w engine.Want) bool {
-		return strings.HasPrefix(w.Origin, "gossip from ") || strings.HasPrefix(w.Origin, "notification from ")
-	})
 }
 
 // explainOwnName returns the error for a node that discovery listed under the wrong name, and that can't be reached

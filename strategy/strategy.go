@@ -74,9 +74,10 @@ type Basis int
 
 // The values of Basis.
 const (
-	BasisName Basis = iota // the strategy lists this particular node
-	BasisHost              // the name comes from epmd, on a host that is listed for running a member, as in DNS
-	BasisEPMD              // the name comes from epmd, on a host that may run any nodes or none
+	BasisName      Basis = iota // the strategy lists this particular node
+	BasisHost                   // the name comes from epmd, on a host that is listed for running a member, as in DNS
+	BasisEPMD                   // the name comes from epmd, on a host that may run any nodes or none
+	BasisHeartbeat              // like BasisName, but the node has announced itself, so it was running recently
 )
 
 // IsPattern reports whether basename contains wildcards.

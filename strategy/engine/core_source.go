@@ -271,7 +271,7 @@ func (c *core) add(s *source, name string, n strategy.Node, now time.Time) {
 		t.unwantedSince = time.Time{}
 		t.kept = ""
 		switch n.Basis {
-		case strategy.BasisName:
+		case strategy.BasisName, strategy.BasisHeartbeat:
 			t.named = true
 		case strategy.BasisHost:
 			t.byHost = true
@@ -283,6 +283,7 @@ func (c *core) add(s *source, name string, n strategy.Node, now time.Time) {
 // wantOf returns the Want for n, a node that s lists. name is the node's real name, which may differ from n.Name.
 func wantOf(s *source, name string, n strategy.Node) Want {
 	w := Want{Source: s.Name, Origin: n.Origin, Address: n.Address, basename: n.Basename}
+	w.announced = n.Basis == strategy.BasisHeartbeat
 	if n.Name == name {
 		return w
 	}

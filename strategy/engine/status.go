@@ -53,7 +53,11 @@ type Want struct {
 
 	basename      string // strategy.Node.Basename
 	listedAddress string // strategy.Node.Address, if Listed is set
+	announced     bool   // strategy.Node.Basis is BasisHeartbeat
 }
+
+// IsAnnounced reports whether the source has received a heartbeat from the node, which shows that the node is running.
+func (w Want) IsAnnounced() bool { return w.announced }
 
 // Status is what the engine knows about a node.
 type Status struct {

@@ -196,7 +196,11 @@ func (w *world) after(d time.Duration) strategy.Set {
 // finds advances the clock, and checks that the last set is complete and contains exactly the given nodes.
 func (w *world) finds(d time.Duration, names ...string) {
 	w.t.Helper()
-	require.Equal(w.t, strategy.Set{Nodes: strategy.Nodes("notification from PostgreSQL", names...)}, w.after(d))
+	nodes := strategy.Nodes("notification from PostgreSQL", names...)
+	for i := range nodes {
+		nodes[i].Basis = strategy.BasisHeartbeat
+	}
+	require.Equal(w.t, strategy.Set{Nodes: nodes}, w.after(d))
 }
 
 var visible = strategy.Local{Name: "go@h"}

@@ -54,7 +54,7 @@ func (t Table[T]) Sweep(now time.Time) (changed bool) {
 func (t Table[T]) List(origin func(from T) string) []strategy.Node {
 	nodes := make([]strategy.Node, 0, len(t))
 	for _, name := range slices.Sorted(maps.Keys(t)) {
-		nodes = append(nodes, strategy.Node{Name: name, Origin: origin(t[name].From)})
+		nodes = append(nodes, strategy.Node{Name: name, Origin: origin(t[name].From), Basis: strategy.BasisHeartbeat})
 	}
 	return nodes
 }
