@@ -13,7 +13,7 @@ import (
 	"gonode/integration/beam"
 )
 
-//go:embed gonode_bench.erl foreign
+//go:embed *.erl foreign
 var sources embed.FS
 
 // build fills dir with the programs and files that the nodes need.
@@ -25,7 +25,8 @@ func build(ctx context.Context, lab *beam.Lab, o options, dir string) error {
 	if err := os.CopyFS(dir, sources); err != nil {
 		return err
 	}
-	if _, err := run(ctx, dir, filepath.Join(bin, "erlc"), "-Werror", "gonode_bench.erl"); err != nil {
+	if _, err := run(ctx, dir, filepath.Join(bin, "erlc"), "-Werror", "gonode_bench.erl",
+		"gonode_bench_download.erl", "gonode_bench_pubsub.erl"); err != nil {
 		return err
 	}
 	const peers = "gonode/integration/bench/"

@@ -48,6 +48,9 @@ type peer struct {
 // and is passed to gonode_bench.erl as {Way, Node}. If a node's name ends in "delay", the driver sets delay_send on its
 // connection to that node. The other nodes can be put behind one of the links, with the prefix LINK/.
 func (c *cluster) start(ctx context.Context, name string) (*peer, error) {
+	if name, ok := strings.CutPrefix(name, pubSubPrefix); ok {
+		return c.startPubSub(ctx, name)
+	}
 	if link, name, ok := strings.Cut(name, "/"); ok {
 		return c.startBehind(ctx, link, name)
 	}
@@ -88,7 +91,7 @@ func (c *cluster) start(ctx context.Context, name string) (*peer, error) {
 	pid := c.pids[node]
 	both := []int{driver.Pid(), pid}
 	return &peer{pid, both, func(ctx context.Context, w workload, n int) (string, error) {
-		return driver.Query(ctx, fmt.Sprintf("gonode_bench:%s(%s, %d)", w.function, term, n))
+		return driver.Query(ctx, fmt.Sprintf("%s(%s, %d)", w.qualified(), term, n))
 	}}, nil
 }
 

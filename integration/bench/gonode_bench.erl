@@ -10,6 +10,7 @@
 %% servers bench_raise and bench_service reply {ok, Result} with their results. Nodes in C and Java have only bench_echo and the servers.
 -module(gonode_bench).
 -export([serve/0, delay_send/1, open/1, raise/1, same/1]).
+-export([timed/1, in_parallel/2, maps/0]).
 -export([init/1, handle_call/3, handle_cast/2]).
 -export([round_trip/2, round_trip_traced/2, call_service/2, call_function/2, small_in/2, small_out/2, echo_atom/2, echo_term/2, calls/2, binary_in/2, binary_out/2]).
 -export([all_items/2, first_item/2, upload_chunks/2, upload_maps/2, upload_list/2]).

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// workload is a function of gonode_bench.erl.
+// workload is a function of gonode_bench.erl, or one that is written as MODULE:FUNCTION.
 type workload struct {
 	function string
 	n        int // the argument N, chosen so that a run takes a few tenths of a second
@@ -59,6 +59,14 @@ var stallWorkloads = []workload{
 	{"stall_same", 50, "the same service", "ms at most", 0, 0},
 	{"stall_other", 50, "another service", "ms at most", 0, 0},
 	{"stall_function", 50, "a function", "ms at most", 0, 0},
+}
+
+// qualified returns the workload's function with its module.
+func (w workload) qualified() string {
+	if strings.Contains(w.function, ":") {
+		return w.function
+	}
+	return "gonode_bench:" + w.function
 }
 
 // runsWith reports whether a peer has what the workload needs.
@@ -189,6 +197,8 @@ func newTables(o options) []*table {
 		distant = append(distant, "1gbit/also")
 	}
 	tables = append(tables, newTable("the slowest small call during a large reply", distant, stallWorkloads))
+	tables = append(tables, downloadTables(o)...)
+	tables = append(tables, pubSubTable(o))
 	for _, t := range tables {
 		t.workloads = slices.DeleteFunc(slices.Clone(t.workloads), func(w workload) bool { return !o.run.MatchString(w.function) })
 	}
