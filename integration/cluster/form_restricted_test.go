@@ -3,7 +3,6 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -204,17 +203,16 @@ func TestFormWithSeveralGoNodes(t *testing.T) {
 // would stay connected forever.
 func TestOverlappingProbesLeaveNoConnection(t *testing.T) {
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
-		visit, err := os.ReadFile("../../strategy/form/visit.erl")
-		require.NoError(t, err)
+		visit := harness.ReadFile(t, "strategy/form/calls.erl") + harness.ReadFile(t, "strategy/form/visit.erl")
 		a := c.Beam("a")
 		c.Beam("b")
 		harness.Eval(t, a, "{['b@127.0.0.1'],[]}", `B = 'b@127.0.0.1', true = net_kernel:hidden_connect_node(B),
 			%s
-			Leave([B]),
+			Leave(B),
 			Kept = nodes(hidden),
 			true = erlang:disconnect_node(B),
 			gonode_test:wait(fun() -> net_kernel:hidden_connect_node(B) end),
-			Leave([B]),
+			Leave(B),
 			gonode_test:wait(fun() -> nodes(hidden) =:= [] end), %% the socket closes just after its owner has exited
 			{Kept, nodes(hidden)}`, visit)
 	})

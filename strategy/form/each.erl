@@ -15,9 +15,8 @@ AwaitCall = fun({Node, Call}) ->
     end
 end,
 
-%% Returns {Node, Function(Node)} pairs, and omits the nodes that miss the deadline. Function must
-%% be an external fun, because copying and evaluating an interpreted fun takes longer than opening a
-%% connection.
+%% Returns {Node, Function(Node)} pairs, and omits the nodes that miss the deadline. Their calls
+%% keep running.
 CallForEach = fun
     CallForEach(_, []) ->
         [];

@@ -21,5 +21,5 @@ Identity = case IsConnected of
     false -> 0
 end,
 
-Leave(To),
+Leave(Target),
 #{id => Identity}.

@@ -34,21 +34,16 @@ WhyFailed = fun
         <<>>
 end,
 
-%% An attempt that has missed the deadline may still succeed.
-LeaveLater = fun
-    ([]) ->
-        ok;
-    (Nodes) ->
-        spawn(fun() ->
-            timer:sleep(net_kernel:connecttime()),
-            Leave(Nodes)
-        end)
+%% The connection closes right after its own handshake, even if that has missed the deadline.
+%% Otherwise, the application would start to use it while another node is slow to respond.
+Visit = fun(Node) ->
+    Result = net_kernel:hidden_connect_node(Node),
+    Leave(Node),
+    Result
 end,
 
 Probe = fun() ->
-    Results = CallForEach(fun net_kernel:hidden_connect_node/1, To),
-    Leave(To),
-    LeaveLater(To -- [Node || {Node, _} <- Results]),
+    Results = CallForEach(Visit, To),
     Reached = [Node || {Node, true} <- Results],
     Failed = [Node || {Node, Result} <- Results, Result =/= true],
     #{reached => Reached, failed => Failed, reason => WhyFailed(Failed)}

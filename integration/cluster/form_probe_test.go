@@ -1,0 +1,53 @@
+package cluster
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"gonode/integration/beam"
+	"gonode/integration/harness"
+	"gonode/node"
+	"gonode/strategy/form"
+)
+
+// While one member hangs, the probe of a healthy member closes before the application can use it. A call to the hung member
+// has to share the probe's connection, which then stays open until the reply has arrived.
+func TestProbeOfHungMemberBreaksNoCall(t *testing.T) {
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		options := func(o *beam.Options) {
+			o.Args = append(o.Args, "-connect_all", "false", "-kernel", "net_setuptime", "120")
+		}
+		a, hung, healthy := c.Beam("a", options), c.Beam("hung", options), c.Beam("healthy", options)
+		g := c.GoNode("go", func(cfg *node.Config) { cfg.Hidden = true })
+		healthy.Eval(t, `Test = self(),
+			register(observer, spawn(fun() ->
+				Test ! {observing, net_kernel:monitor_nodes(true, [{node_type, hidden}])},
+				receive {nodedown, 'a@127.0.0.1', _} -> ok end
+			end)),
+			receive {observing, ok} -> ok end`)
+		hung.Eval(t, `register(slow, spawn(fun() ->
+			receive {'$gen_call', From, _} -> timer:sleep(500), gen_server:reply(From, ok) end
+		end))`)
+		require.NoError(t, hung.Stop())
+
+		probe := form.Request{Kind: form.Probe, From: a.Name(), To: named("hung", "healthy"), Patient: true}
+		answers := make(chan any, 1)
+		go func() { // exits when the probe has finished
+			answer, err := form.Asker{RPC: g.RPC, Self: g.Name()}.Ask(t.Context(), probe)
+			assert.NoError(t, err)
+			answers <- answer.Reached
+		}()
+		harness.EvalWithin(t, healthy, "undefined", "whereis(observer)")
+
+		harness.Eval(t, a, "true", `Caller = spawn(fun() ->
+				persistent_term:put(reply, catch gen_server:call({slow, 'hung@127.0.0.1'}, work, infinity))
+			end),
+			gonode_test:wait(fun() -> process_info(Caller, current_function) =:= {current_function, {gen, do_call, 4}} end)`)
+		require.NoError(t, hung.Cont())
+		require.Equal(t, probe.To, harness.Receive(t, answers))
+		harness.EvalWithin(t, a, "ok", "persistent_term:get(reply, none)")
+		harness.EvalWithin(t, a, "['go@127.0.0.1']", "nodes(connected)")
+	})
+}
