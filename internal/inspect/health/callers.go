@@ -3,7 +3,6 @@ package health
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -101,7 +100,7 @@ func (v *view) serviceAwaitedBy(m Mailbox) *stuckService {
 	if len(m.Calls) == 0 {
 		return nil
 	}
-	callee := m.Calls[len(m.Calls)-1].Name
+	callee := m.Calls[len(m.Calls)-1]
 	for _, s := range v.stuckServices() {
 		if s.mayBe(callee) {
 			return &s
@@ -111,23 +110,26 @@ func (v *view) serviceAwaitedBy(m Mailbox) *stuckService {
 }
 
 // mayBe reports whether the service could be the process that a Sample names as callee. A pid matches any service on its node.
-func (s *stuckService) mayBe(callee string) bool {
-	return callee == s.name+" on "+s.node || callee == "a process on "+s.node
+func (s *stuckService) mayBe(callee Mailbox) bool {
+	return callee.Node == s.node && (callee.Registered == s.name || callee.Registered == "")
 }
 
 // serviceBlocking returns the service that the processes of b are calling. It returns nil unless exactly one
 // matching service has several unfinished calls.
 func (v *view) serviceBlocking(b *blockage) *stuckService {
-	_, node, _ := strings.Cut(b.target(), " on ")
-	n := v.byName[node]
+	if !b.isQueue() {
+		return nil
+	}
+	callee := b.Calls[0]
+	n := v.byName[callee.Node]
 	if n == nil || n.Missing != "" || n.IsSilent() {
 		return nil
 	}
 	var found *stuckService
 	for _, p := range n.pulsesInAftermath() { // a blockage outlasts its cause by a sample or two
 		for name, calls := range p.Unfinished {
-			s := &stuckService{name: name, node: node}
-			if calls < fewCallers || !s.mayBe(b.target()) {
+			s := &stuckService{name: name, node: callee.Node}
+			if calls < fewCallers || !s.mayBe(callee) {
 				continue
 			}
 			if found != nil && found.name != name {

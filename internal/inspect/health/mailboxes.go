@@ -26,6 +26,10 @@ type Mailbox struct {
 	Waits      bool     `json:"waits,omitempty"` // the process is blocked in a receive
 	Reductions int64    `json:"reductions,omitempty"`
 
+	// These fields identify a process on another node, which Name only describes. Registered is empty for a pid.
+	Node       string `json:"-" etf:"node"`
+	Registered string `json:"-" etf:"registered"`
+
 	// Calls is the chain of pending calls: this process is calling Calls[0], which is calling Calls[1], and so on.
 	Calls []Mailbox `json:"calls,omitempty"`
 }

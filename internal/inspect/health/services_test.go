@@ -116,8 +116,8 @@ func TestStuckServiceOpensOneIncident(t *testing.T) {
 	failing := func(name string) Node {
 		return healthyNode(name, func(n *Node) { n.Errors = []Errors{{Count: 80, Milliseconds: 10000}} })
 	}
-	waitingFor := func(callee string) Node {
-		group := WaitingGroup{Mailbox: Mailbox{Calls: []Mailbox{{Name: callee}}}, Place: "shop:buy/1", Count: 80, Stayed: 80}
+	waitingFor := func(callee Mailbox) Node {
+		group := WaitingGroup{Mailbox: Mailbox{Calls: []Mailbox{callee}}, Place: "shop:buy/1", Count: 80, Stayed: 80}
 		s := Sample{Groups: []WaitingGroup{group}}
 		return healthyNode("shop@h", sampled(s, s, s))
 	}
@@ -143,7 +143,7 @@ func TestStuckServiceOpensOneIncident(t *testing.T) {
 			}
 		}))
 	}
-	shell := waitingFor("prices on go@h")
+	shell := waitingFor(remotePrices)
 	shell.Temporary = true
 
 	for name, tt := range map[string]struct {
@@ -151,8 +151,8 @@ func TestStuckServiceOpensOneIncident(t *testing.T) {
 		want  []string // the Bad problems
 	}{
 		"callers log errors":          {[]Node{stuck, failing("shop@h")}, []string{"service go@h"}},
-		"callers wait":                {[]Node{stuck, waitingFor("prices on go@h")}, []string{"service go@h"}},
-		"callers wait for a pid":      {[]Node{stuck, waitingFor("a process on go@h")}, []string{"service go@h"}},
+		"callers wait":                {[]Node{stuck, waitingFor(remotePrices)}, []string{"service go@h"}},
+		"callers wait for a pid":      {[]Node{stuck, waitingFor(remotePID)}, []string{"service go@h"}},
 		"a caller crashes":            {[]Node{stuck, restarting("{timeout,{gen_server,call,_}}")}, []string{"service go@h"}},
 		"its queue is long too":       {[]Node{queued, failing("shop@h")}, []string{"service go@h"}},
 		"another service calls it":    {[]Node{goService("api@h", "shop@h", outage), goService("go@h", "api@h", outage), failing("shop@h")}, []string{"service go@h"}},
@@ -161,12 +161,12 @@ func TestStuckServiceOpensOneIncident(t *testing.T) {
 		"it ended long ago":           {[]Node{longAgo, failing("shop@h")}, []string{"errors shop@h"}},
 		"it never became an outage":   {[]Node{goService("go@h", "shop@h", periods(12, 1, 1)), failing("shop@h")}, []string{"errors shop@h"}},
 		"errors of another node":      {[]Node{stuck, failing("mail@h")}, []string{"errors mail@h", "service go@h"}},
-		"callers haven't given up":    {[]Node{busy("prices"), waitingFor("prices on go@h")}, []string{"service go@h"}},
-		"they wait for its pid":       {[]Node{busy("prices"), waitingFor("a process on go@h")}, []string{"service go@h"}},
-		"the pid is ambiguous":        {[]Node{busy("prices", "stock"), waitingFor("a process on go@h")}, []string{"waiting shop@h"}},
-		"their calls don't arrive":    {[]Node{busy("stock"), waitingFor("prices on go@h")}, []string{"waiting shop@h"}},
+		"callers haven't given up":    {[]Node{busy("prices"), waitingFor(remotePrices)}, []string{"service go@h"}},
+		"they wait for its pid":       {[]Node{busy("prices"), waitingFor(remotePID)}, []string{"service go@h"}},
+		"the pid is ambiguous":        {[]Node{busy("prices", "stock"), waitingFor(remotePID)}, []string{"waiting shop@h"}},
+		"their calls don't arrive":    {[]Node{busy("stock"), waitingFor(remotePrices)}, []string{"waiting shop@h"}},
 		"a shell waits":               {[]Node{busy("prices"), shell}, nil},
-		"waiting for something else":  {[]Node{stuck, waitingFor("repo")}, []string{"waiting shop@h", "service go@h"}},
+		"waiting for something else":  {[]Node{stuck, waitingFor(Mailbox{Name: "repo"})}, []string{"waiting shop@h", "service go@h"}},
 		"a crash with another reason": {[]Node{stuck, restarting("badarg")}, []string{"restarts shop@h", "service go@h"}},
 		"services call each other":    {[]Node{goService("api@h", "go@h", outage), goService("go@h", "api@h", outage)}, []string{"service api@h", "service go@h"}},
 	} {
@@ -190,7 +190,7 @@ func TestPatientCallersCauseOneIncident(t *testing.T) {
 				service.Pulses[i].Recent = nil
 			}
 		}
-		group := WaitingGroup{Mailbox: Mailbox{Calls: []Mailbox{{Name: "prices on go@h"}}}, Place: "shop:buy/1", Count: waiting, Stayed: stayed}
+		group := WaitingGroup{Mailbox: Mailbox{Calls: []Mailbox{remotePrices}}, Place: "shop:buy/1", Count: waiting, Stayed: stayed}
 		s := Sample{Groups: []WaitingGroup{group}}
 		return Cluster{Nodes: []Node{service, healthyNode("shop@h", sampled(s, s, s))}}
 	}
@@ -222,3 +222,9 @@ func TestPatientCallersCauseOneIncident(t *testing.T) {
 		"a few wait: warn waiting", "many wait: bad service", "nobody waits: solved service", "nobody waits: solved waiting",
 	}, events)
 }
+
+// Processes on a Go node, as a sample of their callers describes them.
+var (
+	remotePrices = Mailbox{Name: "prices on go@h", Node: "go@h", Registered: "prices"}
+	remotePID    = Mailbox{Name: "a process on go@h", Node: "go@h"}
+)

@@ -11,15 +11,21 @@ Info = fun(Pid, Item, Default) ->
     end
 end,
 
+DescribeRemote = fun(Subject, Registered, Node) ->
+    #{name => iolist_to_binary([Subject, " on ", Name(Node)]),
+      node => Name(Node),
+      registered => Registered}
+end,
+
 %% Returns a monitored process as a pid if it is local, or else as a description.
 Locate = fun
     ({Registered, Node}) when Node =:= node() -> whereis(Registered);
-    ({Registered, Node}) -> iolist_to_binary([Name(Registered), " on ", Name(Node)]);
+    ({Registered, Node}) -> DescribeRemote(Name(Registered), Name(Registered), Node);
     (Pid) when node(Pid) =:= node() -> Pid;
-    (Pid) -> iolist_to_binary(["a process on ", Name(node(Pid))])
+    (Pid) -> DescribeRemote("a process", <<>>, node(Pid))
 end,
 
-IsProcess = fun(Target) -> is_pid(Target) orelse is_binary(Target) end,
+IsProcess = fun(Target) -> is_pid(Target) orelse is_map(Target) end,
 
 IsIdleServer = fun(Target) ->
     case is_pid(Target) andalso Info(Target, current_function, undefined) of
@@ -47,8 +53,8 @@ end,
 
 %% Describes a process, the process that it is calling, and so on.
 Chain = fun
-    Chain(Remote, _) when is_binary(Remote) ->
-        [#{name => Remote}];
+    Chain(Remote, _) when is_map(Remote) ->
+        [Remote];
     Chain(Pid, Callers) ->
         Stack = Info(Pid, current_stacktrace, []),
         Process = #{
