@@ -178,10 +178,18 @@ func TestEPMDRestartsOnSamePort(t *testing.T) {
 func TestNodeAndEPMDExitWhenTestProcessDies(t *testing.T) {
 	release := oneRelease(t)
 	n, e := Start(t, Options{Release: release}), StartEPMD(t, release)
+	requireExit := func(what string, done <-chan struct{}) {
+		t.Helper()
+		select {
+		case <-done:
+		case <-time.After(time.Minute):
+			t.Fatalf("%s is still running", what)
+		}
+	}
 	n.control.nc.Close()
-	<-n.Done()
+	requireExit("the node", n.Done())
 	e.stdin.Close()
-	<-e.process.done
+	requireExit("epmd", e.process.done)
 }
 
 func TestLaunchErrorIncludesNodeOutput(t *testing.T) {

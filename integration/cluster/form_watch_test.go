@@ -17,29 +17,8 @@ func TestFormWatcherExitsOnTimeoutOrDisconnect(t *testing.T) {
 		a := c.Beam("a")
 		c.Beam("b")
 		c.Beam("c")
-		for _, end := range []struct{ limit, gone string }{
-			{"1000", "ok"},
-			{"60000", "gonode_test:wait(fun() -> process_info(Pid, status) =:= {status, waiting} end), " +
-				"erlang:disconnect_node('b@127.0.0.1')"},
-		} {
-			harness.Eval(t, a, "normal", `
-				true = net_kernel:hidden_connect_node('b@127.0.0.1'),
-				Checks = spawn(fun Check() ->
-					true = net_kernel:hidden_connect_node('c@127.0.0.1'),
-					true = erlang:disconnect_node('c@127.0.0.1'),
-					timer:sleep(100),
-					Check()
-				end),
-				{Pid, Monitor} = spawn_monitor(fun() ->
-					Self = 'b@127.0.0.1',
-					Limit = %s,
-					Version = erlang:phash2(lists:sort(nodes()), 1 bsl 32) + 1,
-					%s
-				end),
-				%s,
-				Reason = gonode_test:down(Monitor),
-				exit(Checks, kill),
-				Reason`, end.limit, strings.TrimSuffix(strings.TrimSpace(program), "."), end.gone)
-		}
+		watch := "fun(Self, Limit, Version) ->\n" + strings.TrimSuffix(strings.TrimSpace(program), ".") + "\nend"
+		harness.Eval(t, a, "normal", "gonode_watcher:exit_reason(%s, 1000, stay)", watch)
+		harness.Eval(t, a, "normal", "gonode_watcher:exit_reason(%s, 60000, disconnect)", watch)
 	})
 }

@@ -26,29 +26,9 @@ func TestLargeRequestsStayWithinMemoryLimit(t *testing.T) {
 		const limit = 128 << 20
 		program := c.Example(limitMemory(t, limit) + "exec payloads --name images@127.0.0.1")
 		c.Gonode("wait images@127.0.0.1 --timeout 1m").Exits(0)
-		results := c.Beam("shop").Eval(t, fmt.Sprintf(`
-			End = erlang:monotonic_time(millisecond) + %d,
-			Call = fun(Image) ->
-				try gen_server:call({images, 'images@127.0.0.1'}, Image, 60000) of
-					{ok, Image} -> ok;
-					{error, Reason} -> {refused, Reason}
-				catch exit:{Reason, _} -> {gone, Reason}
-				end
-			end,
-			Loop = fun F(Image, Before) ->
-				Results = maps:update_with({byte_size(Image), Call(Image)}, fun(N) -> N + 1 end, 1, Before),
-				case erlang:monotonic_time(millisecond) < End of
-					true -> F(Image, Results);
-					false -> exit({results, Results})
-				end
-			end,
-			Sizes = lists:duplicate(200, 1000000) ++ lists:duplicate(6, 15000000),
-			Callers = [spawn_monitor(fun() -> Loop(binary:copy(<<1>>, Size), #{}) end) || Size <- Sizes],
-			lists:foldl(fun({_, Ref}, All) ->
-				receive {'DOWN', Ref, _, _, {results, Results}} ->
-					maps:fold(fun(K, N, Sum) -> maps:update_with(K, fun(M) -> M + N end, N, Sum) end, All, Results)
-				end
-			end, #{}, Callers)`, imageTime.Milliseconds()))
+		const sizes = "lists:duplicate(200, 1000000) ++ lists:duplicate(6, 15000000)"
+		results := c.Beam("shop").Eval(t,
+			fmt.Sprintf("gonode_payloads:send({images, 'images@127.0.0.1'}, %s, %d)", sizes, imageTime.Milliseconds()))
 		require.False(t, program.Ended(), "%s", results)
 		// Exclude the pages of the executable file. The kernel can evict them, and charges them to whichever process read
 		// them first.
