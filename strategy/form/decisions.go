@@ -23,19 +23,19 @@ const (
 )
 
 // reportJoined reports the result of a Connect request.
-func (r *Rules) reportJoined(q Request, a Answer, err error, now time.Time) {
+func (rules *Rules) reportJoined(q Request, a Answer, err error, now time.Time) {
 	if len(a.Reached) == 0 && err == nil {
 		return // reportFailedPairs will report the failed pairs
 	}
-	d := events.Decision{Time: now, Kind: KindJoined, Node: q.From, Source: r.nodes[q.From].Topology}
+	d := events.Decision{Time: now, Kind: KindJoined, Node: q.From, Source: rules.nodes[q.From].Topology}
 	if err != nil {
 		d.Kind = KindApart
 		d.Reason = fmt.Sprintf("asked to connect to %s: %v", list(q.To), err)
 	} else {
-		r.joins[d.Source]++
+		rules.joins[d.Source]++
 		d.Reason = "asked to connect to " + list(a.Reached)
 	}
-	r.decisions = append(r.decisions, d)
+	rules.decisions = append(rules.decisions, d)
 }
 
 // maxListed is the maximum number of nodes that a message lists.
@@ -51,30 +51,30 @@ func list(names []string) string {
 }
 
 // forgetConnected forgets a failed pair if its nodes have connected after all, or if neither of them can run requests.
-func (r *Rules) forgetConnected() {
-	for _, f := range r.failed {
+func (rules *Rules) forgetConnected() {
+	for _, f := range rules.failed {
 		isConnected := f.a.sees.Has(f.b.id) || f.b.sees.Has(f.a.id)
 		mayRetry := f.a.mayAsk() || f.b.mayAsk()
 		if isConnected || !mayRetry {
-			r.forgetFailure(f.a, f.b)
+			rules.forgetFailure(f.a, f.b)
 		}
 	}
 }
 
 // reportPartitions records a decision for each new partition.
-func (r *Rules) reportPartitions(groups []*group, now time.Time) {
-	for _, x := range r.groupPairs {
+func (rules *Rules) reportPartitions(groups []*group, now time.Time) {
+	for _, x := range rules.groupPairs {
 		if x.reported || !x.isPartition() {
 			continue
 		}
 		x.reported = true
 		topology := x.topology()
-		text := r.partition(topology, groups).list()
-		if text == "" || text == r.reported[topology] { // another group pair has reported this partition
+		text := rules.partition(topology, groups).list()
+		if text == "" || text == rules.reported[topology] { // another group pair has reported this partition
 			continue
 		}
-		r.reported[topology] = text
-		r.decisions = append(r.decisions, events.Decision{
+		rules.reported[topology] = text
+		rules.decisions = append(rules.decisions, events.Decision{
 			Time: now, Kind: KindApart, Node: x.tried.Node, Peer: x.tried.Peer, Source: topology,
 			Reason: x.tried.Reason + "; these parts of the cluster can't reach each other: " + text,
 		})
@@ -83,10 +83,10 @@ func (r *Rules) reportPartitions(groups []*group, now time.Time) {
 
 // reportFailedPairs records a decision for each new pair that can't connect. It holds back a pair while probes in progress
 // may still show that the pair is part of a partition.
-func (r *Rules) reportFailedPairs(groups []*group, now time.Time) {
-	for _, f := range r.failed {
+func (rules *Rules) reportFailedPairs(groups []*group, now time.Time) {
+	for _, f := range rules.failed {
 		a, b := f.byName()
-		if f.reason == "" || f.reported || r.isUndecided(a, b, groups) {
+		if f.reason == "" || f.reported || rules.isUndecided(a, b, groups) {
 			continue
 		}
 		f.reported = true
@@ -94,20 +94,20 @@ func (r *Rules) reportFailedPairs(groups []*group, now time.Time) {
 		if reason == Unreachable {
 			reason += fmt.Sprintf("; run gonode doctor %s %s to find the cause", a.Name, b.Name)
 		}
-		r.decisions = append(r.decisions, events.Decision{
+		rules.decisions = append(rules.decisions, events.Decision{
 			Time: now, Kind: KindApart, Node: a.Name, Peer: b.Name, Source: f.topology(), Reason: reason,
 		})
 	}
 }
 
 // isUndecided reports whether a and b are in different groups that are still being probed, with no success so far.
-func (r *Rules) isUndecided(a, b *node, groups []*group) bool {
+func (rules *Rules) isUndecided(a, b *node, groups []*group) bool {
 	g := groupWith(a, groups)
 	h := groupWith(b, groups)
 	if g == nil || h == nil || g == h {
 		return false
 	}
-	return r.anyBusy(g, h) && !r.anyConnectable(g, h)
+	return rules.anyBusy(g, h) && !rules.anyConnectable(g, h)
 }
 
 // groupWith returns the group of which n is a member, or nil.
@@ -155,11 +155,11 @@ func Incompatible(a, b int) string {
 	return ""
 }
 
-func (r *Rules) reportDuplicateName(n *node, d *nameConflict, now time.Time) {
+func (rules *Rules) reportDuplicateName(n *node, d *nameConflict, now time.Time) {
 	if now.Sub(d.since) > firstWait { // already reported
 		return
 	}
-	r.decisions = append(r.decisions, events.Decision{
+	rules.decisions = append(rules.decisions, events.Decision{
 		Time: now, Kind: KindDoubled, Node: n.Name, Source: n.Topology,
 		Reason: "two nodes have this name, so their clusters cannot be joined: rename one of them",
 	})

@@ -79,15 +79,15 @@ func (x *groupPair) isPartition() bool {
 }
 
 // groupPairOf returns the groupPair for g and h, creating it if necessary. h must be at least as large as g.
-func (r *Rules) groupPairOf(g, h *group, now time.Time) *groupPair {
+func (rules *Rules) groupPairOf(g, h *group, now time.Time) *groupPair {
 	key := keyOf(g, h)
-	x := r.groupPairs[key]
+	x := rules.groupPairs[key]
 	if x == nil {
 		x = &groupPair{groups: [2]*node{g.first, h.first}}
-		if before := r.groupPairs[keyOf(h, g)]; before != nil { // g used to be the larger group
+		if before := rules.groupPairs[keyOf(h, g)]; before != nil { // g used to be the larger group
 			x.retry.since = before.retry.since
 		}
-		r.groupPairs[key] = x
+		rules.groupPairs[key] = x
 	}
 	x.compared = now
 	x.shared = sharedTopology(g, h)
@@ -97,20 +97,20 @@ func (r *Rules) groupPairOf(g, h *group, now time.Time) *groupPair {
 	return x
 }
 
-// forgetGroupPairs removes the group pairs that haven't been used for a minute, and updates r.splits.
-func (r *Rules) forgetGroupPairs(now time.Time) {
-	r.splits = 0
-	for key, x := range r.groupPairs {
+// forgetGroupPairs removes the group pairs that haven't been used for a minute, and updates rules.splits.
+func (rules *Rules) forgetGroupPairs(now time.Time) {
+	rules.splits = 0
+	for key, x := range rules.groupPairs {
 		if now.Sub(x.compared) > time.Minute {
-			delete(r.groupPairs, key)
+			delete(rules.groupPairs, key)
 		} else if x.state == pairSplit {
-			r.splits++
+			rules.splits++
 		}
 	}
 }
 
 // split puts x in state pairSplit, which assumes that no node in g can connect to a node in h.
-func (r *Rules) split(x *groupPair, g, h *group, now time.Time) {
+func (rules *Rules) split(x *groupPair, g, h *group, now time.Time) {
 	if x.state == pairReached {
 		x.retry.refuse(now)
 	}
@@ -118,26 +118,26 @@ func (r *Rules) split(x *groupPair, g, h *group, now time.Time) {
 		x.retry.since = now
 	}
 	x.state = pairSplit
-	x.retry.met = r.haveMet(g, h)
+	x.retry.met = rules.haveMet(g, h)
 	x.retry.next = now
 	if x.retry.refused {
-		x.retry.next = now.Add(r.wait(x.retry, now))
+		x.retry.next = now.Add(rules.wait(x.retry, now))
 	}
 	x.reported = false
 	x.failures = 0
-	if r.allFail(g, h) {
+	if rules.allFail(g, h) {
 		x.failures = partitionAttempts
 	}
-	for _, f := range r.failedBetween(g, h) { // report one partition instead of each pair
+	for _, f := range rules.failedBetween(g, h) { // report one partition instead of each pair
 		if f.reason != "" {
 			x.tried = Pair{f.a.Name, f.b.Name, f.reason}
 		}
-		r.forgetFailure(f.a, f.b)
+		rules.forgetFailure(f.a, f.b)
 	}
 }
 
 // tryOnePair tests whether a random node in one group can reach a random node in the other, if an attempt is due.
-func (r *Rules) tryOnePair(x *groupPair, g, h *group, o *Orders) verdict {
+func (rules *Rules) tryOnePair(x *groupPair, g, h *group, o *Orders) verdict {
 	if sizes := [2]int{g.size, h.size}; sizes != x.sizes { // a group has changed, so an attempt may succeed now
 		if x.sizes != [2]int{} && !x.retry.refused {
 			x.failures = 0
@@ -148,9 +148,9 @@ func (r *Rules) tryOnePair(x *groupPair, g, h *group, o *Orders) verdict {
 	if !o.due(x.retry.next) {
 		return blocked
 	}
-	from := r.pick(g.members)
-	to := r.pick(h.members)
-	if r.random() < 0.5 {
+	from := rules.pick(g.members)
+	to := rules.pick(h.members)
+	if rules.random() < 0.5 {
 		from, to = to, from
 	}
 	if from.busy.Has(to.id) {
@@ -161,16 +161,16 @@ func (r *Rules) tryOnePair(x *groupPair, g, h *group, o *Orders) verdict {
 	if x.retry.refused {
 		kind = Probe
 	}
-	r.try(&x.retry, Request{Kind: kind, groups: x}, from, to, o)
+	rules.try(&x.retry, Request{Kind: kind, groups: x}, from, to, o)
 	return blocked
 }
 
 // pick returns a random node from s.
-func (r *Rules) pick(s bitset.Set) *node {
-	i := int(r.random() * float64(s.Len()))
+func (rules *Rules) pick(s bitset.Set) *node {
+	i := int(rules.random() * float64(s.Len()))
 	for id := range s.All() {
 		if i == 0 {
-			return r.ids[id]
+			return rules.ids[id]
 		}
 		i--
 	}
@@ -178,22 +178,22 @@ func (r *Rules) pick(s bitset.Set) *node {
 }
 
 // triedOnePair handles the result of an attempt to reach one node of another group.
-func (r *Rules) triedOnePair(q Request, to *node, a Answer, now time.Time) {
+func (rules *Rules) triedOnePair(q Request, to *node, a Answer, now time.Time) {
 	x := q.groups
 	if x.state != pairSplit {
 		return
 	}
-	from := r.nodes[q.From]
+	from := rules.nodes[q.From]
 	if !slices.Contains(a.Reached, to.Name) {
 		x.tried = Pair{from.Name, to.Name, failureReason(from, to, a.Reason)}
 		x.failures++
 		return
 	}
 	if q.Kind == Probe {
-		r.recordConnectable(from, to, now)
+		rules.recordConnectable(from, to, now)
 	}
 	x.state = pairReached
-	for _, other := range r.groupPairs { // the network may have recovered, so retry other split groups now
+	for _, other := range rules.groupPairs { // the network may have recovered, so retry other split groups now
 		if other.state == pairSplit && !other.retry.refused {
 			other.retry.next = now
 		}

@@ -27,9 +27,9 @@ type group struct {
 }
 
 // groups divides the members into groups, and returns the groups with the largest first.
-func (r *Rules) groups() []*group {
+func (rules *Rules) groups() []*group {
 	var members, outsideMesh bitset.Set
-	for _, n := range r.ids {
+	for _, n := range rules.ids {
 		switch {
 		case n == nil:
 		case n.isMember():
@@ -44,14 +44,14 @@ func (r *Rules) groups() []*group {
 		if done.Has(id) {
 			continue
 		}
-		g := r.groupOf(id, members)
+		g := rules.groupOf(id, members)
 		done = done.Or(g.members)
-		r.complete(g, outsideMesh)
+		rules.complete(g, outsideMesh)
 		groups = append(groups, g)
 	}
 	for _, g := range groups {
 		g.mesh = meshOf(g, groups)
-		r.findMissingPair(g)
+		rules.findMissingPair(g)
 	}
 	slices.SortFunc(groups, func(a, b *group) int {
 		return cmp.Or(cmp.Compare(b.size, a.size), strings.Compare(a.first.Name, b.first.Name))
@@ -61,12 +61,12 @@ func (r *Rules) groups() []*group {
 
 // groupOf returns the group that contains the node with the given ID. A connection counts only if both sides report
 // it, because a node may be connected to an earlier incarnation of its peer, or to another node with the same name.
-func (r *Rules) groupOf(id int, members bitset.Set) *group {
+func (rules *Rules) groupOf(id int, members bitset.Set) *group {
 	g := &group{}
 	g.members.Add(id)
 	next := []int{id}
 	for len(next) > 0 {
-		n := r.ids[next[0]]
+		n := rules.ids[next[0]]
 		next = next[1:]
 		linked := n.sees.And(n.seenBy).Or(n.joining)
 		for id := range linked.And(members).Without(g.members).All() {
@@ -78,10 +78,10 @@ func (r *Rules) groupOf(id int, members bitset.Set) *group {
 }
 
 // complete fills in the fields of g that are derived from its members. It leaves the nodes in outsideMesh out of g.all.
-func (r *Rules) complete(g *group, outsideMesh bitset.Set) {
+func (rules *Rules) complete(g *group, outsideMesh bitset.Set) {
 	g.all = g.members
 	for id := range g.members.All() {
-		n := r.ids[id]
+		n := rules.ids[id]
 		g.size++
 		g.all = g.all.Or(n.sees)
 		g.strict = g.strict || n.view.Strict
@@ -90,16 +90,16 @@ func (r *Rules) complete(g *group, outsideMesh bitset.Set) {
 		}
 	}
 	g.all = g.all.Without(outsideMesh)
-	r.addTopologies(g)
+	rules.addTopologies(g)
 }
 
 // findMissingPair sets g.missingPair, and g.ready, which depends on it.
-func (r *Rules) findMissingPair(g *group) {
+func (rules *Rules) findMissingPair(g *group) {
 	var unstableUntil time.Time // once one connection is lost, others may follow until this time
 	for id := range g.members.All() {
-		n := r.ids[id]
+		n := rules.ids[id]
 		if g.missingPair == nil {
-			if other := r.first(r.missing(g, n)); other != nil {
+			if other := rules.first(rules.missing(g, n)); other != nil {
 				g.missingPair = new(pairOf(n, other))
 			}
 		}
@@ -115,9 +115,9 @@ func (r *Rules) findMissingPair(g *group) {
 }
 
 // first returns the node with the lowest ID in s, or nil if s is empty.
-func (r *Rules) first(s bitset.Set) *node {
+func (rules *Rules) first(s bitset.Set) *node {
 	for id := range s.All() {
-		return r.ids[id]
+		return rules.ids[id]
 	}
 	return nil
 }
@@ -130,7 +130,7 @@ func (g *group) outsiders() bitset.Set { return g.all.Without(g.members) }
 func (g *group) mayBeSplitting() bool { return g.strict && g.missingPair != nil }
 
 // missing returns the nodes in g.mesh that aren't connected to n.
-func (r *Rules) missing(g *group, n *node) bitset.Set {
+func (rules *Rules) missing(g *group, n *node) bitset.Set {
 	missing := g.mesh.Without(n.sees.Or(n.seenBy).Or(n.joining))
 	missing.Remove(n.id)
 	return missing
@@ -139,31 +139,31 @@ func (r *Rules) missing(g *group, n *node) bitset.Set {
 // connectMissingPairs connects members of a group that aren't connected to each other, if Erlang's global module hasn't
 // done so. If g.strict is set, it connects none of these pairs until all of them can connect. The reason is that each new
 // connection makes global try the other pairs, and if one of them fails, global disconnects healthy nodes.
-func (r *Rules) connectMissingPairs(g *group, o *Orders) {
+func (rules *Rules) connectMissingPairs(g *group, o *Orders) {
 	if g.missingPair == nil || !o.due(g.ready) {
 		return
 	}
 	result := ready
-	plan := r.newPlan()
+	plan := rules.newPlan()
 	for id := range g.members.All() {
-		result = max(result, r.planMissingPairs(g, r.ids[id], plan, o))
+		result = max(result, rules.planMissingPairs(g, rules.ids[id], plan, o))
 	}
 	if result == ready || !g.strict {
-		r.carryOut(plan, o)
+		rules.requestConnections(plan, o)
 	}
 }
 
 // planMissingPairs adds the missing pairs of n that can connect to the plan, and probes or retries the others.
-func (r *Rules) planMissingPairs(g *group, n *node, plan plan, o *Orders) verdict {
+func (rules *Rules) planMissingPairs(g *group, n *node, plan plan, o *Orders) verdict {
 	result := ready
 	var unknown []*node
-	for id := range r.missing(g, n).All() {
+	for id := range rules.missing(g, n).All() {
 		if id < n.id && g.members.Has(id) { // each pair of members is handled once
 			continue
 		}
-		m := r.ids[id]
+		m := rules.ids[id]
 		globalIsDone := o.due(latest(n.changedAt, m.changedAt).Add(reconnectAfter))
-		f := r.failed[pairOf(n, m)]
+		f := rules.failed[pairOf(n, m)]
 		switch {
 		case !globalIsDone, n.busy.Has(id):
 			result = max(result, pending)
@@ -173,14 +173,14 @@ func (r *Rules) planMissingPairs(g *group, n *node, plan plan, o *Orders) verdic
 			plan.add(m, n)
 		case f != nil:
 			result = blocked
-			r.retry(f, o)
+			rules.retry(f, o)
 		default:
 			unknown = append(unknown, m)
 		}
 	}
 	if len(unknown) > 0 {
 		result = max(result, pending)
-		r.ask(o, Request{Kind: Probe}, n, unknown...)
+		rules.ask(o, Request{Kind: Probe}, n, unknown...)
 	}
 	return result
 }

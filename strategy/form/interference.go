@@ -31,7 +31,7 @@ type unrequestedLinks struct {
 }
 
 // noticeLinks handles the connections that n has gained since its last view, including any that have already closed.
-func (r *Rules) noticeLinks(n *node, gained bitset.Set, now time.Time) {
+func (rules *Rules) noticeLinks(n *node, gained bitset.Set, now time.Time) {
 	u := &n.unrequested
 	if now.Sub(u.added) > shortLink {
 		u.peers = nil
@@ -39,46 +39,46 @@ func (r *Rules) noticeLinks(n *node, gained bitset.Set, now time.Time) {
 	for id := range gained.Without(n.joining).All() {
 		u.peers.Add(id)
 		u.added = now
-		r.reportBridge(n, r.ids[id], now)
+		rules.reportBridge(n, rules.ids[id], now)
 	}
 	for id := range u.peers.Without(n.sees).All() {
 		u.peers.Remove(id)
 		u.dropped = now
-		u.peer = r.ids[id].Name
+		u.peer = rules.ids[id].Name
 	}
 }
 
 // reportBridge is called when n and m have connected without a request from the rules. It reports interference if n is known
 // to be unable to connect to one of m's peers, or vice versa.
-func (r *Rules) reportBridge(n, m *node, now time.Time) {
+func (rules *Rules) reportBridge(n, m *node, now time.Time) {
 	if !n.view.Strict && !m.view.Strict {
 		return
 	}
-	for _, f := range slices.Concat(r.failedWith(n, m.sees), r.failedWith(m, n.sees)) {
+	for _, f := range slices.Concat(rules.failedWith(n, m.sees), rules.failedWith(m, n.sees)) {
 		if f.reason != "" && f.disturbed == "" {
-			f.disturbed = r.reportInterference(n, m.Name, f.a, f.b, now)
+			f.disturbed = rules.reportInterference(n, m.Name, f.a, f.b, now)
 		}
 	}
 }
 
 // reportDroppedLinks reports interference for each failed pair whose nodes have both recently lost an unrequested
 // connection. It also checks split groups: once global has isolated the nodes of a failed pair, they look like a partition.
-func (r *Rules) reportDroppedLinks(now time.Time) {
-	for _, f := range r.failed {
+func (rules *Rules) reportDroppedLinks(now time.Time) {
+	for _, f := range rules.failed {
 		if f.reason != "" && f.disturbed == "" {
-			f.disturbed = r.reportIfBothDropped(f.a, f.b, now)
+			f.disturbed = rules.reportIfBothDropped(f.a, f.b, now)
 		}
 	}
-	for _, x := range r.groupPairs {
+	for _, x := range rules.groupPairs {
 		if x.isPartition() && x.disturbed == "" {
-			x.disturbed = r.reportIfBothDropped(r.nodes[x.tried.Node], r.nodes[x.tried.Peer], now)
+			x.disturbed = rules.reportIfBothDropped(rules.nodes[x.tried.Node], rules.nodes[x.tried.Peer], now)
 		}
 	}
 }
 
 // reportIfBothDropped reports interference if a and b, which may be nil, have both recently lost an unrequested connection.
 // It returns the message, or "".
-func (r *Rules) reportIfBothDropped(a, b *node, now time.Time) string {
+func (rules *Rules) reportIfBothDropped(a, b *node, now time.Time) string {
 	hasDropped := func(n *node) bool { return n != nil && now.Sub(n.unrequested.dropped) < dropsFor }
 	if !hasDropped(a) || !hasDropped(b) {
 		return ""
@@ -86,15 +86,15 @@ func (r *Rules) reportIfBothDropped(a, b *node, now time.Time) string {
 	if !a.view.Strict && !b.view.Strict {
 		return ""
 	}
-	return r.reportInterference(a, a.unrequested.peer, a, b, now)
+	return rules.reportInterference(a, a.unrequested.peer, a, b, now)
 }
 
 // reportInterference reports that n was connected to peer although a and b can't connect. It returns the message.
-func (r *Rules) reportInterference(n *node, peer string, a, b *node, now time.Time) string {
+func (rules *Rules) reportInterference(n *node, peer string, a, b *node, now time.Time) string {
 	advice := fmt.Sprintf("something else is connecting nodes although %s and %s can't connect to each other, "+
 		"so Erlang disconnects healthy nodes (prevent_overlapping_partitions): remove libcluster or similar libraries from the "+
 		"nodes, or repair that connection", a.Name, b.Name)
-	r.decisions = append(r.decisions, events.Decision{
+	rules.decisions = append(rules.decisions, events.Decision{
 		Time: now, Kind: KindDisturbed, Node: n.Name, Peer: peer, Source: n.Topology, Reason: advice,
 	})
 	return advice

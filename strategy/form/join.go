@@ -7,6 +7,10 @@ import (
 	"gonode/internal/util/bitset"
 )
 
+// This file joins groups. A group consists of nodes that are already connected to each other: its members, on which the rules
+// may run requests, and outsiders, which are only their peers. Two groups are joined once probes have shown that their
+// nodes can connect. Each tick decides anew, and adds the probes or connections that are missing to its Orders.
+
 // maxWaiting limits how many groups are probed at once, because the number of pairs to probe grows quadratically with the
 // number of groups.
 const maxWaiting = 64
@@ -22,108 +26,108 @@ const (
 
 // joinAll connects groups of the same topology to each other. It starts with the largest group, and then continues with the
 // groups that are left over.
-func (r *Rules) joinAll(groups []*group, o *Orders) {
-	r.compareNames(groups, o)
+func (rules *Rules) joinAll(groups []*group, orders *Orders) {
+	rules.compareNames(groups, orders)
 	for i, largest := range groups {
-		if !largest.taken && r.joinable(largest, o) {
-			r.joinGroups(r.choose(largest, groups[i+1:], o), o)
+		if !largest.taken && rules.joinable(largest, orders) {
+			rules.joinGroups(rules.chooseGroups(largest, groups[i+1:], orders), orders)
 		}
 	}
 }
 
-// choose returns the groups to join now: largest, and each candidate that can connect to all the nodes chosen before it.
-func (r *Rules) choose(largest *group, candidates []*group, o *Orders) []*group {
+// chooseGroups returns the groups to join now: largest, and each candidate that can connect to all the nodes chosen before it.
+func (rules *Rules) chooseGroups(largest *group, candidates []*group, orders *Orders) []*group {
 	chosen := []*group{largest}
 	widest := largest // the chosen group that is connected to the topologies of all the others
 	var waiting []*group
-	for _, g := range candidates {
+	for _, candidate := range candidates {
 		if len(waiting) == maxWaiting {
-			g.taken = true
+			candidate.taken = true
 			continue
 		}
-		if g.taken || sharedTopology(g, largest) == "" {
+		if candidate.taken || sharedTopology(candidate, largest) == "" {
 			continue
 		}
-		if mergesTopologies(g, widest) || !r.joinable(g, o) {
+		if mergesTopologies(candidate, widest) || !rules.joinable(candidate, orders) {
 			continue
 		}
-		result := r.compareAll(g, chosen, o)
+		result := rules.checkJoins(candidate, chosen, orders)
 		if result == blocked {
 			continue
 		}
-		r.compareAll(g, waiting, o) // start these probes early; the verdict isn't needed yet
-		g.taken = true
+		rules.checkJoins(candidate, waiting, orders) // start these probes early; the verdict isn't needed yet
+		candidate.taken = true
 		if result == pending {
-			waiting = append(waiting, g)
+			waiting = append(waiting, candidate)
 			continue
 		}
-		chosen = append(chosen, g)
-		if g.newTo(widest) != nil {
-			widest = g
+		chosen = append(chosen, candidate)
+		if candidate.newTo(widest) != nil {
+			widest = candidate
 		}
 	}
 	return chosen
 }
 
-// compareAll compares g with each of the others, and returns the worst verdict.
-func (r *Rules) compareAll(g *group, others []*group, o *Orders) verdict {
+// checkJoins checks a candidate against each of the others, and returns the worst verdict.
+func (rules *Rules) checkJoins(candidate *group, others []*group, orders *Orders) verdict {
 	result := ready
-	for _, h := range others {
-		result = max(result, r.compare(g, h, o))
+	for _, other := range others {
+		result = max(result, rules.checkJoin(candidate, other, orders))
 	}
 	return result
 }
 
-// joinable reports whether g may be joined with other groups now.
-func (r *Rules) joinable(g *group, o *Orders) bool {
-	if g.disputed != nil || !o.due(g.ready) {
+// joinable reports whether a group may be joined with other groups now.
+func (rules *Rules) joinable(candidate *group, orders *Orders) bool {
+	if candidate.disputed != nil || !orders.due(candidate.ready) {
 		return false
 	}
-	return !g.mayBeSplitting()
+	return !candidate.mayBeSplitting()
 }
 
-// compare reports whether all nodes of two groups can connect to each other, and requests probes for the pairs that
+// checkJoin reports whether all nodes of two groups can connect to each other, and requests probes for the pairs that
 // have no result yet.
-func (r *Rules) compare(g, h *group, o *Orders) verdict {
-	x := r.groupPairOf(g, h, o.now)
-	if !o.due(x.nextJoin()) {
+func (rules *Rules) checkJoin(smaller, larger *group, orders *Orders) verdict {
+	relation := rules.groupPairOf(smaller, larger, orders.now)
+	if !orders.due(relation.nextJoin()) {
 		return blocked // the groups split again after their last join, so back off
 	}
-	if shared := g.all.And(h.all).Without(x.harmless); !shared.Empty() {
-		return r.checkNameConflict(x, g, h, shared, o)
+	if shared := smaller.all.And(larger.all).Without(relation.harmless); !shared.Empty() {
+		return rules.checkNameConflict(relation, smaller, larger, shared, orders)
 	}
-	g = g.without(x.harmless)
-	h = h.without(x.harmless)
-	result := r.retryAll(g, h, o)
-	if r.anyConnectable(g, h) {
+	smaller = smaller.without(relation.harmless)
+	larger = larger.without(relation.harmless)
+	result := rules.retryFailedPairs(smaller, larger, orders)
+	if rules.anyConnectable(smaller, larger) {
 		if result == blocked {
-			x.state = pairPartial
+			relation.state = pairPartial
 		}
-	} else if r.seemSplit(x, g, h, result) {
-		r.split(x, g, h, o.now)
+	} else if rules.seemSplit(relation, smaller, larger, result) {
+		rules.split(relation, smaller, larger, orders.now)
 	}
-	if x.state == pairSplit {
-		return r.tryOnePair(x, g, h, o)
-	}
-	if result == ready {
-		result = r.probeAll(g, h, o)
+	if relation.state == pairSplit {
+		return rules.tryOnePair(relation, smaller, larger, orders)
 	}
 	if result == ready {
-		result = r.compareOutsiders(x, g, h, o)
+		result = rules.probeAll(smaller, larger, orders)
+	}
+	if result == ready {
+		result = rules.compareOutsiders(relation, smaller, larger, orders)
 	}
 	return result
 }
 
 // seemSplit reports whether a network partition seems to separate two groups that have no successful probe. retried is the
-// verdict of retryAll.
-func (r *Rules) seemSplit(x *groupPair, g, h *group, retried verdict) bool {
-	if x.state == pairUnknown && r.haveMet(g, h) {
+// verdict of retryFailedPairs.
+func (rules *Rules) seemSplit(relation *groupPair, smaller, larger *group, retried verdict) bool {
+	if relation.state == pairUnknown && rules.haveMet(smaller, larger) {
 		return true
 	}
-	if retried != blocked || r.anyBusy(g, h) { // a probe may still succeed
+	if retried != blocked || rules.anyBusy(smaller, larger) { // a probe may still succeed
 		return false
 	}
-	return x.state != pairPartial || r.allFail(g, h)
+	return relation.state != pairPartial || rules.allFail(smaller, larger)
 }
 
 // without returns g with the given nodes removed from g.all. It doesn't modify g.
@@ -131,220 +135,220 @@ func (g *group) without(harmless bitset.Set) *group {
 	if !g.all.Overlaps(harmless) {
 		return g
 	}
-	c := *g
-	c.all = g.all.Without(harmless)
-	return &c
+	reduced := *g
+	reduced.all = g.all.Without(harmless)
+	return &reduced
 }
 
 // failedBetween returns the failed pairs between two groups, in a fixed order.
-func (r *Rules) failedBetween(g, h *group) []*failedPair {
+func (rules *Rules) failedBetween(smaller, larger *group) []*failedPair {
 	var all []*failedPair
-	for id := range g.all.All() {
-		all = append(all, r.failedWith(r.ids[id], h.all)...)
+	for id := range smaller.all.All() {
+		all = append(all, rules.failedWith(rules.ids[id], larger.all)...)
 	}
 	return all
 }
 
-// failedWith returns the failed pairs between n and the given nodes, in a fixed order.
-func (r *Rules) failedWith(n *node, others bitset.Set) []*failedPair {
-	if !n.failed.Overlaps(others) { // the usual case, which needs no allocation
+// failedWith returns the failed pairs between a node and the others, in a fixed order.
+func (rules *Rules) failedWith(from *node, others bitset.Set) []*failedPair {
+	if !from.failed.Overlaps(others) { // the usual case, which needs no allocation
 		return nil
 	}
 	var all []*failedPair
-	for id := range n.failed.And(others).All() {
-		all = append(all, r.failed[pairOf(n, r.ids[id])])
+	for id := range from.failed.And(others).All() {
+		all = append(all, rules.failed[pairOf(from, rules.ids[id])])
 	}
 	return all
 }
 
-// retryAll retries the failed pairs between two groups. If either group is strict, any failed pair blocks the join until
+// retryFailedPairs retries the failed pairs between two groups. If either group is strict, any failed pair blocks the join until
 // a probe of that pair succeeds. Otherwise, the groups can be joined, and the failed pairs stay unconnected.
-func (r *Rules) retryAll(g, h *group, o *Orders) verdict {
-	failed := r.failedBetween(g, h)
-	for _, f := range failed {
-		r.retry(f, o)
+func (rules *Rules) retryFailedPairs(smaller, larger *group, orders *Orders) verdict {
+	failed := rules.failedBetween(smaller, larger)
+	for _, failure := range failed {
+		rules.retry(failure, orders)
 	}
 	if len(failed) == 0 {
 		return ready
 	}
-	if g.strict || h.strict {
+	if smaller.strict || larger.strict {
 		return blocked
 	}
 	return ready
 }
 
-// allFail reports whether every pair of nodes between g and h has failed to connect. A pair without a member doesn't
+// allFail reports whether every pair of nodes between the groups has failed to connect. A pair without a member doesn't
 // count, because it can't be probed.
-func (r *Rules) allFail(g, h *group) bool {
-	outsiders := g.outsiders().Len()
-	return len(r.failedBetween(g, h)) >= g.size*h.all.Len()+outsiders*h.size
+func (rules *Rules) allFail(smaller, larger *group) bool {
+	outsiders := smaller.outsiders().Len()
+	return len(rules.failedBetween(smaller, larger)) >= smaller.size*larger.all.Len()+outsiders*larger.size
 }
 
-func (r *Rules) anyConnectable(g, h *group) bool {
-	return r.any(g, func(n *node) bool { return n.connectable.Overlaps(h.all) })
+func (rules *Rules) anyConnectable(smaller, larger *group) bool {
+	return rules.anyNode(smaller, func(from *node) bool { return from.connectable.Overlaps(larger.all) })
 }
 
-func (r *Rules) anyBusy(g, h *group) bool {
-	return r.any(g, func(n *node) bool { return n.busy.Overlaps(h.all) })
+func (rules *Rules) anyBusy(smaller, larger *group) bool {
+	return rules.anyNode(smaller, func(from *node) bool { return from.busy.Overlaps(larger.all) })
 }
 
-func (r *Rules) haveMet(g, h *group) bool {
-	return r.any(g, func(n *node) bool { return n.met.Overlaps(h.members) })
+func (rules *Rules) haveMet(smaller, larger *group) bool {
+	return rules.anyNode(smaller, func(from *node) bool { return from.met.Overlaps(larger.members) })
 }
 
-func (r *Rules) any(g *group, f func(*node) bool) bool {
-	for id := range g.all.All() {
-		if f(r.ids[id]) {
+func (rules *Rules) anyNode(within *group, matches func(*node) bool) bool {
+	for id := range within.all.All() {
+		if matches(rules.ids[id]) {
 			return true
 		}
 	}
 	return false
 }
 
-// probeAll probes the pairs that have no result yet. Each member of g probes h's members and their peers, and each member
-// of h probes the peers of g that aren't members of g.
-func (r *Rules) probeAll(g, h *group, o *Orders) verdict {
+// probeAll probes the pairs that have no result yet. Each member of the smaller group probes all nodes of the larger one,
+// and each member of the larger group probes the outsiders of the smaller one.
+func (rules *Rules) probeAll(smaller, larger *group, orders *Orders) verdict {
 	result := ready
-	for id := range g.members.All() {
-		result = max(result, r.probeUnknown(r.ids[id], h.all, o))
+	for id := range smaller.members.All() {
+		result = max(result, rules.probeUnknown(rules.ids[id], larger.all, orders))
 	}
-	if outsiders := g.outsiders(); !outsiders.Empty() {
-		for id := range h.members.All() {
-			result = max(result, r.probeUnknown(r.ids[id], outsiders, o))
+	if outsiders := smaller.outsiders(); !outsiders.Empty() {
+		for id := range larger.members.All() {
+			result = max(result, rules.probeUnknown(rules.ids[id], outsiders, orders))
 		}
 	}
 	return result
 }
 
-// probeUnknown asks n to probe the given nodes that have no result yet. It returns pending if there are any.
-func (r *Rules) probeUnknown(n *node, to bitset.Set, o *Orders) verdict {
+// probeUnknown asks a node to probe the given nodes that have no result yet. It returns pending if there are any.
+func (rules *Rules) probeUnknown(from *node, to bitset.Set, orders *Orders) verdict {
 	result := ready
 	var unknown []*node
-	for id := range to.Without(n.connectable).All() {
-		if n.failed.Has(id) { // retryAll handles failed pairs
+	for id := range to.Without(from.connectable).All() {
+		if from.failed.Has(id) { // retryFailedPairs handles failed pairs
 			continue
 		}
 		result = pending
-		if !n.busy.Has(id) {
-			unknown = append(unknown, r.ids[id])
+		if !from.busy.Has(id) {
+			unknown = append(unknown, rules.ids[id])
 		}
 	}
-	if len(unknown) > 0 && r.mayProbe(o, len(unknown)) {
-		r.ask(o, Request{Kind: Probe}, n, unknown...)
+	if len(unknown) > 0 && rules.mayProbe(orders, len(unknown)) {
+		rules.ask(orders, Request{Kind: Probe}, from, unknown...)
 	}
 	return result
 }
 
-func (r *Rules) recordConnectable(n, m *node, now time.Time) {
-	r.forgetFailure(n, m)
-	n.connectable.Add(m.id)
-	m.connectable.Add(n.id)
-	n.reaches.Add(m.id)
-	r.probeResults = append(r.probeResults, expiry{n, m, now})
+func (rules *Rules) recordConnectable(from, to *node, now time.Time) {
+	rules.forgetFailure(from, to)
+	from.connectable.Add(to.id)
+	to.connectable.Add(from.id)
+	from.reaches.Add(to.id)
+	rules.probeResults = append(rules.probeResults, expiry{from, to, now})
 }
 
-// probed handles the result of a probe for one target node. If that node is in neither a.Reached nor a.Failed, the
-// probe ran out of time.
-func (r *Rules) probed(q Request, to *node, a Answer, err error, now time.Time) {
-	from := r.nodes[q.From]
-	failed := slices.Contains(a.Failed, to.Name)
+// handleProbeResult handles the result of a probe for one target node. If that node is in neither answer.Reached nor
+// answer.Failed, the probe ran out of time.
+func (rules *Rules) handleProbeResult(request Request, to *node, answer Answer, err error, now time.Time) {
+	from := rules.nodes[request.From]
+	failed := slices.Contains(answer.Failed, to.Name)
 	switch {
-	case slices.Contains(a.Reached, to.Name):
-		r.recordConnectable(from, to, now)
+	case slices.Contains(answer.Reached, to.Name):
+		rules.recordConnectable(from, to, now)
 	case err != nil: // the request itself failed, so the pair's state is unknown
-		f := r.failedPairOf(from, to, now)
-		f.schedule(from, now.Add(firstWait))
-	case failed || q.Patient:
+		failure := rules.failedPairOf(from, to, now)
+		failure.schedule(from, now.Add(firstWait))
+	case failed || request.Patient:
 		reason := ""
-		if len(q.To) == 1 {
-			reason = a.Reason
+		if len(request.To) == 1 {
+			reason = answer.Reason
 		}
-		r.fail(from, to, reason, now)
-	case len(a.Reached) > 0: // other pairs succeeded, so the node was just busy; this pair will be probed again
+		rules.fail(from, to, reason, now)
+	case len(answer.Reached) > 0: // other pairs succeeded, so the node was just busy; this pair will be probed again
 	default:
-		f := r.failedPairOf(from, to, now)
-		f.schedule(from, now) // retry this pair alone, with a longer timeout
+		failure := rules.failedPairOf(from, to, now)
+		failure.schedule(from, now) // retry this pair alone, with a longer timeout
 	}
 }
 
-// connect asks n to connect to the given nodes. From now on, they count as part of n's group.
-func (r *Rules) connect(o *Orders, n *node, to []*node) {
-	for _, m := range to {
-		n.joining.Add(m.id)
-		m.joining.Add(n.id)
+// connect asks a node to connect to the given nodes. From now on, they count as part of its group.
+func (rules *Rules) connect(orders *Orders, from *node, to []*node) {
+	for _, peer := range to {
+		from.joining.Add(peer.id)
+		peer.joining.Add(from.id)
 	}
-	r.ask(o, Request{Kind: Connect}, n, to...)
+	rules.ask(orders, Request{Kind: Connect}, from, to...)
 }
 
-// connected handles the result of Connect for one pair.
-func (r *Rules) connected(from, to *node, reached bool, err error, now time.Time) {
+// handleConnectResult handles the result of Connect for one pair.
+func (rules *Rules) handleConnectResult(from, to *node, reached bool, err error, now time.Time) {
 	if reached {
-		r.forgetFailure(from, to)
+		rules.forgetFailure(from, to)
 		if !from.sees.Has(to.id) || !to.sees.Has(from.id) { // wait for both nodes to report the connection
-			r.links = append(r.links, expiry{from, to, now.Add(r.scaled(linkFor))})
+			rules.links = append(rules.links, expiry{from, to, now.Add(rules.scaled(linkFor))})
 			return
 		}
 	}
 	from.joining.Remove(to.id)
 	to.joining.Remove(from.id)
 	if !reached && err == nil {
-		r.fail(from, to, "", now)
+		rules.fail(from, to, "", now)
 	}
 }
 
 // joinGroups connects all pairs of nodes from different groups at once. Connecting one pair and leaving the rest to
 // Erlang's global module would be slower, and would fail if dist_auto_connect is disabled.
-func (r *Rules) joinGroups(groups []*group, o *Orders) {
-	plan := r.newPlan()
-	for i, g := range groups {
-		for _, h := range groups[:i] {
-			r.groupPairOf(g, h, o.now).recordJoin(o.now)
-			r.pairUp(g, h, plan)
+func (rules *Rules) joinGroups(groups []*group, orders *Orders) {
+	plan := rules.newPlan()
+	for i, smaller := range groups {
+		for _, larger := range groups[:i] {
+			rules.groupPairOf(smaller, larger, orders.now).recordJoin(orders.now)
+			rules.planConnections(smaller, larger, plan)
 		}
 	}
-	r.carryOut(plan, o)
+	rules.requestConnections(plan, orders)
 }
 
 // A plan lists, for each node ID, the peers that the node should connect to.
 type plan [][]*node
 
-func (r *Rules) newPlan() plan { return make(plan, len(r.ids)) }
+func (rules *Rules) newPlan() plan { return make(plan, len(rules.ids)) }
 
 func (p plan) add(from, to *node) { p[from.id] = append(p[from.id], to) }
 
-// carryOut requests the connections in a plan.
-func (r *Rules) carryOut(p plan, o *Orders) {
-	for id, to := range p {
+// requestConnections requests the connections in a plan.
+func (rules *Rules) requestConnections(connections plan, orders *Orders) {
+	for id, to := range connections {
 		if len(to) > 0 {
-			r.connect(o, r.ids[id], to)
+			rules.connect(orders, rules.ids[id], to)
 		}
 	}
 }
 
-// pairUp adds the connections between two groups to the plan, each in a direction in which its probe has succeeded.
-func (r *Rules) pairUp(g, h *group, plan plan) {
-	for id := range g.members.All() {
-		n := r.ids[id]
-		for other := range h.all.All() {
-			m := r.ids[other]
-			if !n.connectable.Has(other) || m.Excluded {
+// planConnections adds the connections between two groups to the plan, each in a direction in which its probe has succeeded.
+func (rules *Rules) planConnections(smaller, larger *group, plan plan) {
+	for id := range smaller.members.All() {
+		member := rules.ids[id]
+		for other := range larger.all.All() {
+			peer := rules.ids[other]
+			if !member.connectable.Has(other) || peer.Excluded {
 				continue
 			}
-			if n.reaches.Has(other) {
-				plan.add(n, m)
-			} else if m.isMember() {
-				plan.add(m, n)
+			if member.reaches.Has(other) {
+				plan.add(member, peer)
+			} else if peer.isMember() {
+				plan.add(peer, member)
 			}
 		}
 	}
-	for id := range g.outsiders().All() {
-		outsider := r.ids[id]
+	for id := range smaller.outsiders().All() {
+		outsider := rules.ids[id]
 		if outsider.Excluded {
 			continue
 		}
-		for other := range h.members.All() {
-			if m := r.ids[other]; m.reaches.Has(id) {
-				plan.add(m, outsider)
+		for other := range larger.members.All() {
+			if peer := rules.ids[other]; peer.reaches.Has(id) {
+				plan.add(peer, outsider)
 			}
 		}
 	}

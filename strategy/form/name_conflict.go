@@ -36,8 +36,8 @@ func (d *nameConflict) identified(asked *node, id int64) {
 // compareNames finds one-sided connections: a node in group g reports a connection to a node in another group, but that
 // node doesn't report it. g may really be connected to a different node with the same name, and a node that joins g would
 // then connect to the wrong one. So g can't be joined until both sides agree.
-func (r *Rules) compareNames(groups []*group, o *Orders) {
-	groupIndex := make([]int, len(r.ids)) // for each node ID, the index of its group plus one
+func (rules *Rules) compareNames(groups []*group, o *Orders) {
+	groupIndex := make([]int, len(rules.ids)) // for each node ID, the index of its group plus one
 	for i, g := range groups {
 		for id := range g.members.All() {
 			groupIndex[id] = i + 1
@@ -49,12 +49,12 @@ func (r *Rules) compareNames(groups []*group, o *Orders) {
 			if j < 0 {
 				continue
 			}
-			g.disputed = r.ids[id]
+			g.disputed = rules.ids[id]
 			larger := groups[min(i, j)]
 			smaller := groups[max(i, j)]
-			x := r.groupPairOf(smaller, larger, o.now)
+			x := rules.groupPairOf(smaller, larger, o.now)
 			if shared := smaller.all.And(larger.all).Without(x.harmless); !shared.Empty() {
-				r.checkNameConflict(x, smaller, larger, shared, o)
+				rules.checkNameConflict(x, smaller, larger, shared, o)
 			}
 		}
 	}
@@ -62,33 +62,33 @@ func (r *Rules) compareNames(groups []*group, o *Orders) {
 
 // compareOutsiders checks for name conflicts among the non-members that only one of g and h is connected to. The other group
 // must reach the same node under that name. Nodes that have reported their own view are skipped; see compareNames.
-func (r *Rules) compareOutsiders(x *groupPair, g, h *group, o *Orders) verdict {
+func (rules *Rules) compareOutsiders(x *groupPair, g, h *group, o *Orders) verdict {
 	var withoutView bitset.Set
 	outsiders := g.all.Or(h.all).Without(g.members).Without(h.members)
 	for id := range outsiders.Without(x.same).Without(x.harmless).All() {
-		if n := r.ids[id]; !n.hasView && !n.notErlang {
+		if n := rules.ids[id]; !n.hasView && !n.notErlang {
 			withoutView.Add(id)
 		}
 	}
 	if withoutView.Empty() {
 		return ready
 	}
-	return r.checkNameConflict(x, g, h, withoutView, o)
+	return rules.checkNameConflict(x, g, h, withoutView, o)
 }
 
 // checkNameConflict picks one of the given names, and checks whether it refers to the same node in g and in h.
-func (r *Rules) checkNameConflict(x *groupPair, g, h *group, names bitset.Set, o *Orders) verdict {
+func (rules *Rules) checkNameConflict(x *groupPair, g, h *group, names bitset.Set, o *Orders) verdict {
 	d := &x.conflict
 	if d.node == nil || !names.Has(d.node.id) {
-		*d = newNameConflict(r.first(names), g, h, o.now)
+		*d = newNameConflict(rules.first(names), g, h, o.now)
 	}
 	if !o.due(d.next) {
 		return pending
 	}
-	r.identify(x, g, &d.sides[0], o)
-	r.identify(x, h, &d.sides[1], o)
+	rules.identify(x, g, &d.sides[0], o)
+	rules.identify(x, h, &d.sides[1], o)
 	if d.sides[0].known && d.sides[1].known {
-		r.resolveNameConflict(x, g, h, o)
+		rules.resolveNameConflict(x, g, h, o)
 	}
 	return pending
 }
@@ -103,7 +103,7 @@ func newNameConflict(n *node, g, h *group, now time.Time) nameConflict {
 }
 
 // identify finds out which node the name in x.conflict refers to in group g, and stores the result in s.
-func (r *Rules) identify(x *groupPair, g *group, s *identity, o *Orders) {
+func (rules *Rules) identify(x *groupPair, g *group, s *identity, o *Orders) {
 	n := x.conflict.node
 	if s.known {
 		return
@@ -117,16 +117,16 @@ func (r *Rules) identify(x *groupPair, g *group, s *identity, o *Orders) {
 		return
 	}
 	kind := Identify
-	s.asked = r.first(g.members.And(n.seenBy))
+	s.asked = rules.first(g.members.And(n.seenBy))
 	if s.asked == nil { // no member is connected to n (see compareOutsiders), so one has to connect briefly
 		kind = Visit
-		s.asked = r.first(g.members)
+		s.asked = rules.first(g.members)
 	}
-	r.ask(o, Request{Kind: kind, groups: x}, s.asked, n)
+	rules.ask(o, Request{Kind: kind, groups: x}, s.asked, n)
 }
 
 // resolveNameConflict compares the identities that the two groups have reported.
-func (r *Rules) resolveNameConflict(x *groupPair, g, h *group, o *Orders) {
+func (rules *Rules) resolveNameConflict(x *groupPair, g, h *group, o *Orders) {
 	d := &x.conflict
 	n := d.node
 	wait := firstWait
@@ -134,7 +134,7 @@ func (r *Rules) resolveNameConflict(x *groupPair, g, h *group, o *Orders) {
 	isShared := g.all.Has(n.id) && h.all.Has(n.id)
 	switch {
 	case a != 0 && b != 0 && a != b:
-		r.reportDuplicateName(n, d, o.now)
+		rules.reportDuplicateName(n, d, o.now)
 		wait = min(max(o.now.Sub(d.since), firstWait), maxWait)
 	case a == b && !isShared: // only one group is connected to n
 		x.same.Add(n.id)

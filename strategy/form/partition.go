@@ -43,10 +43,10 @@ func (p *Partition) list() string {
 }
 
 // partition returns the groups of a topology that can't reach each other, or nil if there are none.
-func (r *Rules) partition(topology string, groups []*group) *Partition {
+func (rules *Rules) partition(topology string, groups []*group) *Partition {
 	firsts := make(map[*node]bool)
 	p := &Partition{}
-	for _, x := range r.groupPairs {
+	for _, x := range rules.groupPairs {
 		if x.topology() != topology || !x.isPartition() {
 			continue
 		}
@@ -67,7 +67,7 @@ func (r *Rules) partition(topology string, groups []*group) *Partition {
 		}
 		var part []string
 		for id := range g.members.All() {
-			part = append(part, r.ids[id].Name)
+			part = append(part, rules.ids[id].Name)
 		}
 		slices.Sort(part)
 		p.Parts = append(p.Parts, part)

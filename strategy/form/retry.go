@@ -24,7 +24,7 @@ func (x *retry) refuse(now time.Time) {
 
 // wait returns the delay between attempts. While the port is unreachable, the delay stays short: port checks are cheap, and
 // nodes should reconnect soon after an outage. If the nodes refuse each other, it grows, because only an operator can fix that.
-func (r *Rules) wait(x retry, now time.Time) time.Duration {
+func (rules *Rules) wait(x retry, now time.Time) time.Duration {
 	age := now.Sub(x.since)
 	if x.refused {
 		return min(max(age, firstWait), maxWait)
@@ -33,15 +33,15 @@ func (r *Rules) wait(x retry, now time.Time) time.Duration {
 	if x.met && age < fastRetryFor {
 		wait = fastRetryWait
 	}
-	return max(wait, time.Duration(r.splits+len(r.failed))*waitPerPair)
+	return max(wait, time.Duration(rules.splits+len(rules.failed))*waitPerPair)
 }
 
 // try sends a request for one pair, and schedules the next attempt in case it fails.
-func (r *Rules) try(x *retry, q Request, from, to *node, o *Orders) {
-	x.next = o.now.Add(r.wait(*x, o.now))
+func (rules *Rules) try(x *retry, q Request, from, to *node, o *Orders) {
+	x.next = o.now.Add(rules.wait(*x, o.now))
 	o.wakeAt(x.next)
 	q.Patient = true
-	r.ask(o, q, from, to)
+	rules.ask(o, q, from, to)
 }
 
 // failedPair is a pair of nodes that can't connect, although other pairs from their groups can.
@@ -77,35 +77,35 @@ func (f *failedPair) topology() string {
 }
 
 // failedPairOf returns the failedPair for two nodes, creating it if necessary.
-func (r *Rules) failedPairOf(a, b *node, now time.Time) *failedPair {
+func (rules *Rules) failedPairOf(a, b *node, now time.Time) *failedPair {
 	p := pairOf(a, b)
-	f := r.failed[p]
+	f := rules.failed[p]
 	if f == nil {
-		f = &failedPair{a: r.ids[p[0]], b: r.ids[p[1]], retry: retry{since: now}}
-		r.failed[p] = f
+		f = &failedPair{a: rules.ids[p[0]], b: rules.ids[p[1]], retry: retry{since: now}}
+		rules.failed[p] = f
 		a.failed.Add(b.id)
 		b.failed.Add(a.id)
 	}
 	return f
 }
 
-func (r *Rules) forgetFailure(a, b *node) {
+func (rules *Rules) forgetFailure(a, b *node) {
 	a.failed.Remove(b.id)
 	b.failed.Remove(a.id)
-	delete(r.failed, pairOf(a, b))
+	delete(rules.failed, pairOf(a, b))
 }
 
 // fail records a failed connection attempt. The opposite direction is tried immediately, and after that both
 // directions are retried with a delay.
-func (r *Rules) fail(from, to *node, reason string, now time.Time) {
-	f := r.failedPairOf(from, to, now)
+func (rules *Rules) fail(from, to *node, reason string, now time.Time) {
+	f := rules.failedPairOf(from, to, now)
 	f.schedule(to, now)
 	f.tries = f.tries%2 + 1
 	if f.tries == 1 && to.isMember() {
 		return
 	}
 	f.tries = 2
-	f.retry.next = now.Add(r.wait(f.retry, now))
+	f.retry.next = now.Add(rules.wait(f.retry, now))
 	reason = failureReason(f.a, f.b, reason)
 	if isMoreSpecific(reason, f.reason) { // only then is the pair reported again
 		f.reason = reason
@@ -124,7 +124,7 @@ func isMoreSpecific(reason, previous string) bool {
 
 // retry retries a failed pair if an attempt is due. Once both directions have failed, it uses port checks instead of
 // probes until a port responds.
-func (r *Rules) retry(f *failedPair, o *Orders) {
+func (rules *Rules) retry(f *failedPair, o *Orders) {
 	from, to := f.turn, f.a
 	if from == f.a {
 		to = f.b
@@ -136,16 +136,16 @@ func (r *Rules) retry(f *failedPair, o *Orders) {
 		return
 	}
 	if f.tries == 2 && !f.retry.refused {
-		r.try(&f.retry, Request{Kind: Reach}, from, to, o)
-	} else if r.mayProbe(o, 1) {
-		r.try(&f.retry, Request{Kind: Probe}, from, to, o)
+		rules.try(&f.retry, Request{Kind: Reach}, from, to, o)
+	} else if rules.mayProbe(o, 1) {
+		rules.try(&f.retry, Request{Kind: Probe}, from, to, o)
 	}
 }
 
 // reached handles the result of a port check for a failed pair. If the port responded, the network may have
 // recovered, so the pair is probed immediately. Otherwise, the other node makes the next attempt.
-func (r *Rules) reached(from, to *node, a Answer, now time.Time) {
-	f := r.failed[pairOf(from, to)]
+func (rules *Rules) reached(from, to *node, a Answer, now time.Time) {
+	f := rules.failed[pairOf(from, to)]
 	if f == nil || from.busy.Has(to.id) {
 		return
 	}

@@ -93,53 +93,53 @@ func New(random func() float64) *Rules {
 }
 
 // Decisions returns the decisions made since the previous call.
-func (r *Rules) Decisions() []events.Decision {
-	all := r.decisions
-	r.decisions = nil
+func (rules *Rules) Decisions() []events.Decision {
+	all := rules.decisions
+	rules.decisions = nil
 	return all
 }
 
 // get returns the named node, creating it if necessary.
-func (r *Rules) get(name string) *node {
-	if n := r.nodes[name]; n != nil {
+func (rules *Rules) get(name string) *node {
+	if n := rules.nodes[name]; n != nil {
 		return n
 	}
-	id := slices.Index(r.ids, nil)
+	id := slices.Index(rules.ids, nil)
 	if id < 0 {
-		id = len(r.ids)
-		r.ids = append(r.ids, nil)
+		id = len(rules.ids)
+		rules.ids = append(rules.ids, nil)
 	}
 	n := &node{Member: Member{Name: name}, id: id}
-	r.ids[id] = n
-	r.nodes[name] = n
+	rules.ids[id] = n
+	rules.nodes[name] = n
 	return n
 }
 
 // Update replaces the set of members.
-func (r *Rules) Update(members []Member, now time.Time) {
-	r.generation++
+func (rules *Rules) Update(members []Member, now time.Time) {
+	rules.generation++
 	for _, m := range members {
-		n := r.get(m.Name)
-		n.generation = r.generation
+		n := rules.get(m.Name)
+		n.generation = rules.generation
 		if n.Member == m {
 			continue
 		}
 		if !n.Up.Equal(m.Up) {
-			r.reset(n, now)
+			rules.reset(n, now)
 		}
 		n.Member = m
 	}
-	for _, n := range r.nodes {
-		if n.generation != r.generation && n.Member != (Member{Name: n.Name}) {
-			r.reset(n, now)
+	for _, n := range rules.nodes {
+		if n.generation != rules.generation && n.Member != (Member{Name: n.Name}) {
+			rules.reset(n, now)
 			n.Member = Member{Name: n.Name}
 		}
 	}
 }
 
 // reset discards the state that n reported. It is called when the local node connects to n or loses the connection.
-func (r *Rules) reset(n *node, now time.Time) {
-	r.setSees(n, nil)
+func (rules *Rules) reset(n *node, now time.Time) {
+	rules.setSees(n, nil)
 	n.view = View{}
 	n.unrequested = unrequestedLinks{}
 	n.hasView = false
@@ -148,48 +148,48 @@ func (r *Rules) reset(n *node, now time.Time) {
 	n.watchFrom = now
 	n.failures = 0
 	n.watchErr = nil
-	r.unlink(n) // a node that restarts has to join again
+	rules.unlink(n) // a node that restarts has to join again
 	n.changedAt = now
 	n.lostAt = time.Time{}
 	if !n.Up.IsZero() { // n was connected and may have restarted, which would invalidate earlier probes
 		for id := range n.connectable.All() {
-			r.ids[id].connectable.Remove(n.id)
-			r.ids[id].reaches.Remove(n.id)
+			rules.ids[id].connectable.Remove(n.id)
+			rules.ids[id].reaches.Remove(n.id)
 		}
 		n.connectable, n.reaches = nil, nil
 	}
 	for id := range n.failed.All() { // a restart may have fixed the problem
-		f := r.failed[pairOf(n, r.ids[id])]
+		f := rules.failed[pairOf(n, rules.ids[id])]
 		f.retry = retry{since: now, next: now}
 		f.tries = 0
 	}
 }
 
 // unlink clears n's pending joins.
-func (r *Rules) unlink(n *node) {
+func (rules *Rules) unlink(n *node) {
 	for id := range n.joining.All() {
-		r.ids[id].joining.Remove(n.id)
+		rules.ids[id].joining.Remove(n.id)
 	}
 	n.joining = nil
-	r.links = slices.DeleteFunc(r.links, func(e expiry) bool { return e.involves(n) })
+	rules.links = slices.DeleteFunc(rules.links, func(e expiry) bool { return e.involves(n) })
 }
 
 // setSees replaces the set of nodes that n is connected to.
-func (r *Rules) setSees(n *node, sees bitset.Set) {
+func (rules *Rules) setSees(n *node, sees bitset.Set) {
 	for id := range n.sees.Without(sees).All() {
-		r.ids[id].seenBy.Remove(n.id)
+		rules.ids[id].seenBy.Remove(n.id)
 	}
 	for id := range sees.Without(n.sees).All() {
-		r.ids[id].seenBy.Add(n.id)
+		rules.ids[id].seenBy.Add(n.id)
 	}
 	n.sees = sees
 }
 
 // forget removes the nodes that were missing from the last Update, once no other node is connected to them.
-func (r *Rules) forget() {
-	for _, n := range r.nodes {
-		if n.generation != r.generation && !n.isInUse() {
-			r.remove(n)
+func (rules *Rules) forget() {
+	for _, n := range rules.nodes {
+		if n.generation != rules.generation && !n.isInUse() {
+			rules.remove(n)
 		}
 	}
 }
@@ -198,27 +198,27 @@ func (r *Rules) forget() {
 func (n *node) isInUse() bool { return !n.seenBy.Empty() || !n.busy.Empty() || !n.joining.Empty() }
 
 // remove deletes n and every reference to it, so that its ID can be reused.
-func (r *Rules) remove(n *node) {
-	r.unlink(n)
-	delete(r.nodes, n.Name)
-	r.ids[n.id] = nil
-	for _, other := range r.nodes {
+func (rules *Rules) remove(n *node) {
+	rules.unlink(n)
+	delete(rules.nodes, n.Name)
+	rules.ids[n.id] = nil
+	for _, other := range rules.nodes {
 		other.met.Remove(n.id)
 		other.connectable.Remove(n.id)
 		other.reaches.Remove(n.id)
 	}
-	r.probeResults = slices.DeleteFunc(r.probeResults, func(e expiry) bool { return e.involves(n) })
+	rules.probeResults = slices.DeleteFunc(rules.probeResults, func(e expiry) bool { return e.involves(n) })
 	for id := range n.failed.All() {
-		r.forgetFailure(n, r.ids[id])
+		rules.forgetFailure(n, rules.ids[id])
 	}
 }
 
 // Done records the result of a request returned by Tick.
-func (r *Rules) Done(q Request, a Answer, err error, now time.Time) {
-	from := r.nodes[q.From]
+func (rules *Rules) Done(q Request, a Answer, err error, now time.Time) {
+	from := rules.nodes[q.From]
 	if q.Kind == Watch {
 		if from != nil && from.awaits(q) {
-			r.watched(from, a.View, err, now)
+			rules.watched(from, a.View, err, now)
 		}
 		return
 	}
@@ -226,16 +226,16 @@ func (r *Rules) Done(q Request, a Answer, err error, now time.Time) {
 		a = Answer{}
 	}
 	if q.Kind == Probe {
-		r.adapt(now.Sub(q.at), len(q.To))
+		rules.adapt(now.Sub(q.at), len(q.To))
 	}
 	for _, name := range q.To {
 		// A node may have been removed during Reach, which doesn't mark nodes as busy.
-		if to := r.nodes[name]; from != nil && to != nil {
-			r.pairDone(q, to, a, err, now)
+		if to := rules.nodes[name]; from != nil && to != nil {
+			rules.pairDone(q, to, a, err, now)
 		}
 	}
 	if q.Kind == Connect {
-		r.reportJoined(q, a, err, now)
+		rules.reportJoined(q, a, err, now)
 	}
 }
 
@@ -243,46 +243,46 @@ func (r *Rules) Done(q Request, a Answer, err error, now time.Time) {
 func (n *node) awaits(q Request) bool { return n.watching && n.watch == q.watch }
 
 // pairDone handles the result of a request for one of the nodes in q.To.
-func (r *Rules) pairDone(q Request, to *node, a Answer, err error, now time.Time) {
-	from := r.nodes[q.From]
+func (rules *Rules) pairDone(q Request, to *node, a Answer, err error, now time.Time) {
+	from := rules.nodes[q.From]
 	if q.Kind != Reach {
-		r.clearBusy(from, to)
+		rules.clearBusy(from, to)
 	}
 	if q.Kind == Probe {
-		r.probesInFlight--
+		rules.probesInFlight--
 	}
 	switch {
 	case q.Kind == Connect:
-		r.connected(from, to, slices.Contains(a.Reached, to.Name), err, now)
+		rules.handleConnectResult(from, to, slices.Contains(a.Reached, to.Name), err, now)
 	case q.Kind == Identify, q.Kind == Visit:
 		q.groups.conflict.identified(from, a.ID)
 	case q.groups != nil:
-		r.triedOnePair(q, to, a, now)
+		rules.triedOnePair(q, to, a, now)
 	case q.Kind == Probe:
-		r.probed(q, to, a, err, now)
+		rules.handleProbeResult(q, to, a, err, now)
 	case q.Kind == Reach:
-		r.reached(from, to, a, now)
+		rules.reached(from, to, a, now)
 	}
 }
 
-// adapt adjusts r.window, the limit on concurrent probes. It raises the limit if probes are quick and more than half of the
+// adapt adjusts rules.window, the limit on concurrent probes. It raises the limit if probes are quick and more than half of the
 // limit is in use, and halves the limit if probes are slow.
-func (r *Rules) adapt(took time.Duration, pairs int) {
+func (rules *Rules) adapt(took time.Duration, pairs int) {
 	switch {
 	case took > slowProbe:
-		r.window = max(r.window/2, minPairs)
-	case took < quickProbe && r.probesInFlight > r.window/2:
-		r.window = min(r.window+pairs, maxPairs)
+		rules.window = max(rules.window/2, minPairs)
+	case took < quickProbe && rules.probesInFlight > rules.window/2:
+		rules.window = min(rules.window+pairs, maxPairs)
 	}
 }
 
-func (r *Rules) clearBusy(a, b *node) {
+func (rules *Rules) clearBusy(a, b *node) {
 	a.busy.Remove(b.id)
 	b.busy.Remove(a.id)
 }
 
 // watched handles the result of a Watch request.
-func (r *Rules) watched(n *node, v View, err error, now time.Time) {
+func (rules *Rules) watched(n *node, v View, err error, now time.Time) {
 	n.watching = false
 	n.watchErr = err
 	switch {
@@ -294,17 +294,17 @@ func (r *Rules) watched(n *node, v View, err error, now time.Time) {
 	default:
 		n.failures = 0
 		n.watchFrom = now
-		r.setView(n, v, now)
-		r.confirmLinks(n)
+		rules.setView(n, v, now)
+		rules.confirmLinks(n)
 	}
 }
 
 // setView stores the view that n has reported, and notes what has changed since its last one.
-func (r *Rules) setView(n *node, v View, now time.Time) {
+func (rules *Rules) setView(n *node, v View, now time.Time) {
 	var sees bitset.Set
 	for _, name := range v.Nodes {
 		if name != n.Name {
-			sees.Add(r.get(name).id)
+			sees.Add(rules.get(name).id)
 		}
 	}
 	if !n.sees.Without(sees).Empty() {
@@ -314,22 +314,22 @@ func (r *Rules) setView(n *node, v View, now time.Time) {
 		n.changedAt = now
 	}
 	added := sees.Without(n.sees)
-	r.setSees(n, sees)
+	rules.setSees(n, sees)
 	n.view = v
 	if !n.hasView { // the connections in the first view may be of any age
 		n.hasView = true
 		return
 	}
 	for _, name := range v.Transient {
-		added.Add(r.get(name).id)
+		added.Add(rules.get(name).id)
 	}
-	r.noticeLinks(n, added, now)
+	rules.noticeLinks(n, added, now)
 }
 
 // confirmLinks completes the joins of n that both sides now report.
-func (r *Rules) confirmLinks(n *node) {
+func (rules *Rules) confirmLinks(n *node) {
 	for id := range n.sees.And(n.seenBy).All() {
-		other := r.ids[id]
+		other := rules.ids[id]
 		n.met.Add(id)
 		other.met.Add(n.id)
 		if !n.busy.Has(id) {
@@ -351,8 +351,8 @@ type Orders struct {
 
 // mayProbe reports whether the given number of pairs may be probed now. Once a probe has to wait, so do all later ones
 // in this tick, because small probes would otherwise starve large ones.
-func (r *Rules) mayProbe(o *Orders, pairs int) bool {
-	if r.probesInFlight > 0 && r.probesInFlight+pairs > r.window {
+func (rules *Rules) mayProbe(o *Orders, pairs int) bool {
+	if rules.probesInFlight > 0 && rules.probesInFlight+pairs > rules.window {
 		o.full = true
 	}
 	return !o.full
@@ -375,7 +375,7 @@ func (o *Orders) due(at time.Time) bool {
 
 // ask adds a request to o and marks its pairs as busy, except for a Reach request. Otherwise, a Reach that is waiting for
 // a lost packet could delay a probe after the network recovers.
-func (r *Rules) ask(o *Orders, q Request, from *node, to ...*node) {
+func (rules *Rules) ask(o *Orders, q Request, from *node, to ...*node) {
 	q.From = from.Name
 	for _, n := range to {
 		q.To = append(q.To, n.Name)
@@ -385,7 +385,7 @@ func (r *Rules) ask(o *Orders, q Request, from *node, to ...*node) {
 		}
 	}
 	if q.Kind == Probe {
-		r.probesInFlight += len(to)
+		rules.probesInFlight += len(to)
 		q.at = o.now
 	}
 	if q.Kind == Probe && !q.Patient {
@@ -395,66 +395,66 @@ func (r *Rules) ask(o *Orders, q Request, from *node, to ...*node) {
 		}
 		o.probes[from] = len(o.Requests)
 	}
-	r.requests++
+	rules.requests++
 	o.Requests = append(o.Requests, q)
 }
 
 // Tick returns the requests that are due, and when to call Tick again.
-func (r *Rules) Tick(now time.Time) Orders {
+func (rules *Rules) Tick(now time.Time) Orders {
 	o := Orders{now: now, probes: make(map[*node]int)}
-	r.forget()
-	r.expire(&o)
-	r.watchAll(&o)
-	groups := r.groups()
+	rules.forget()
+	rules.expire(&o)
+	rules.watchAll(&o)
+	groups := rules.groups()
 	for _, g := range groups {
-		r.connectMissingPairs(g, &o)
+		rules.connectMissingPairs(g, &o)
 	}
-	r.joinAll(groups, &o)
-	r.forgetGroupPairs(now)
-	r.forgetConnected()
-	r.reportDroppedLinks(now)
-	r.reportPartitions(groups, now)
-	r.reportFailedPairs(groups, now)
-	r.findSkipped(groups, now)
+	rules.joinAll(groups, &o)
+	rules.forgetGroupPairs(now)
+	rules.forgetConnected()
+	rules.reportDroppedLinks(now)
+	rules.reportPartitions(groups, now)
+	rules.reportFailedPairs(groups, now)
+	rules.findSkipped(groups, now)
 	return o
 }
 
 // watchAll requests a new view from each node that has no Watch in progress.
-func (r *Rules) watchAll(o *Orders) {
-	for _, n := range r.ids {
+func (rules *Rules) watchAll(o *Orders) {
+	for _, n := range rules.ids {
 		if n == nil || !n.mayAsk() || n.watching {
 			continue
 		}
 		if o.due(n.watchFrom) {
 			n.watching = true
 			n.watch++
-			r.ask(o, Request{Kind: Watch, Version: n.view.Version, watch: n.watch}, n)
+			rules.ask(o, Request{Kind: Watch, Version: n.view.Version, watch: n.watch}, n)
 		}
 	}
 }
 
 // expire removes outdated probe results, and gives up on requested connections that the nodes haven't reported in time.
-func (r *Rules) expire(o *Orders) {
-	valid := r.scaled(probeValidFor)
-	for len(r.probeResults) > 0 && !r.probeResults[0].at.Add(valid).After(o.now) {
-		e := r.probeResults[0]
-		r.probeResults = r.probeResults[1:]
+func (rules *Rules) expire(o *Orders) {
+	valid := rules.scaled(probeValidFor)
+	for len(rules.probeResults) > 0 && !rules.probeResults[0].at.Add(valid).After(o.now) {
+		e := rules.probeResults[0]
+		rules.probeResults = rules.probeResults[1:]
 		e.a.connectable.Remove(e.b.id)
 		e.a.reaches.Remove(e.b.id)
 		e.b.connectable.Remove(e.a.id)
 		e.b.reaches.Remove(e.a.id)
 	}
-	for len(r.links) > 0 && o.due(r.links[0].at) {
-		e := r.links[0]
-		r.links = r.links[1:]
+	for len(rules.links) > 0 && o.due(rules.links[0].at) {
+		e := rules.links[0]
+		rules.links = rules.links[1:]
 		e.a.joining.Remove(e.b.id)
 		e.b.joining.Remove(e.a.id)
 	}
 }
 
 // scaled returns the timeout d, extended according to the size of the cluster.
-func (r *Rules) scaled(d time.Duration) time.Duration {
-	return d + time.Duration(len(r.nodes))*perNode
+func (rules *Rules) scaled(d time.Duration) time.Duration {
+	return d + time.Duration(len(rules.nodes))*perNode
 }
 
 // mayAsk reports whether requests may run on n.

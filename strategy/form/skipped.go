@@ -28,17 +28,17 @@ const (
 )
 
 // Skipped returns the nodes that the last Tick left out, sorted by name. The caller must not modify the result.
-func (r *Rules) Skipped() []Skipped { return r.skipped }
+func (rules *Rules) Skipped() []Skipped { return rules.skipped }
 
-// findSkipped updates r.skipped.
-func (r *Rules) findSkipped(groups []*group, now time.Time) {
-	r.skipped = nil
+// findSkipped updates rules.skipped.
+func (rules *Rules) findSkipped(groups []*group, now time.Time) {
+	rules.skipped = nil
 	skip := func(n *node, reason string, severity Severity) {
 		if reason != "" {
-			r.skipped = append(r.skipped, Skipped{Node: n.Name, Reason: reason, Topology: n.Topology, Severity: severity})
+			rules.skipped = append(rules.skipped, Skipped{Node: n.Name, Reason: reason, Topology: n.Topology, Severity: severity})
 		}
 	}
-	for _, n := range r.nodes {
+	for _, n := range rules.nodes {
 		if n.Topology != "" && !n.Up.IsZero() {
 			reason, severity := n.whyNotMember()
 			skip(n, reason, severity)
@@ -46,14 +46,14 @@ func (r *Rules) findSkipped(groups []*group, now time.Time) {
 	}
 	for _, g := range groups {
 		for id := range g.members.All() {
-			n := r.ids[id]
+			n := rules.ids[id]
 			if largest := largestOf(n.Topology, groups); largest != g {
-				reason, severity := r.whyNotJoined(g, largest, now)
+				reason, severity := rules.whyNotJoined(g, largest, now)
 				skip(n, reason, severity)
 			}
 		}
 	}
-	slices.SortFunc(r.skipped, func(a, b Skipped) int { return strings.Compare(a.Node, b.Node) })
+	slices.SortFunc(rules.skipped, func(a, b Skipped) int { return strings.Compare(a.Node, b.Node) })
 }
 
 // whyNotMember returns why isMember is false for a connected node of a topology, or "" if it is true.
@@ -78,7 +78,7 @@ func (n *node) whyNotMember() (string, Severity) {
 }
 
 // whyNotJoined returns why the rules don't try to join g to a larger group of its topology, or "" if they do.
-func (r *Rules) whyNotJoined(g, larger *group, now time.Time) (string, Severity) {
+func (rules *Rules) whyNotJoined(g, larger *group, now time.Time) (string, Severity) {
 	if mergesTopologies(g, larger) {
 		return mergeReason(g, larger), Suspicious
 	}
@@ -87,11 +87,11 @@ func (r *Rules) whyNotJoined(g, larger *group, now time.Time) (string, Severity)
 	}
 	for _, h := range []*group{larger, g} {
 		if h.mayBeSplitting() {
-			a, b := r.ids[h.missingPair[0]], r.ids[h.missingPair[1]]
+			a, b := rules.ids[h.missingPair[0]], rules.ids[h.missingPair[1]]
 			return fmt.Sprintf("a join is unsafe until %s and %s are connected to each other", a.Name, b.Name), Expected
 		}
 	}
-	if x := r.groupPairs[keyOf(g, larger)]; x != nil && x.nextJoin().After(now) {
+	if x := rules.groupPairs[keyOf(g, larger)]; x != nil && x.nextJoin().After(now) {
 		return "disconnected again after the last join, so the next one is delayed", Expected
 	}
 	return "", Expected

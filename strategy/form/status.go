@@ -50,9 +50,9 @@ func (p Pair) compare(q Pair) int {
 }
 
 // Status returns the status of a topology.
-func (r *Rules) Status(topology string) Status {
-	s := Status{Joins: r.joins[topology], Requests: r.requests}
-	groups := r.groups()
+func (rules *Rules) Status(topology string) Status {
+	s := Status{Joins: rules.joins[topology], Requests: rules.requests}
+	groups := rules.groups()
 	for _, g := range groups {
 		if !g.hasMembersOf(topology) {
 			continue
@@ -62,21 +62,21 @@ func (r *Rules) Status(topology string) Status {
 			s.Reason = cmp.Or(s.Reason, mergeReason(g, largest))
 		}
 	}
-	for _, n := range r.nodes {
+	for _, n := range rules.nodes {
 		if n.Topology == topology && n.isMember() {
 			s.Members++
 		}
 	}
-	s.Apart = r.pairs(func(f *failedPair) bool { return f.topology() == topology })
-	for _, f := range r.failed {
+	s.Apart = rules.pairs(func(f *failedPair) bool { return f.topology() == topology })
+	for _, f := range rules.failed {
 		if f.topology() == topology {
 			s.Disturbed = max(s.Disturbed, f.disturbed)
 		}
 	}
-	s.Partition = r.partition(topology, groups)
+	s.Partition = rules.partition(topology, groups)
 	if s.Partition != nil {
 		s.Apart = append(s.Apart, s.Partition.Tried)
-		for _, x := range r.groupPairs {
+		for _, x := range rules.groupPairs {
 			if x.state == pairSplit && x.topology() == topology {
 				s.Disturbed = max(s.Disturbed, x.disturbed)
 			}
@@ -86,13 +86,13 @@ func (r *Rules) Status(topology string) Status {
 }
 
 // Apart returns the pairs of nodes that cannot connect and that include the named node.
-func (r *Rules) Apart(name string) []Pair {
-	return r.pairs(func(f *failedPair) bool { return f.a.Name == name || f.b.Name == name })
+func (rules *Rules) Apart(name string) []Pair {
+	return rules.pairs(func(f *failedPair) bool { return f.a.Name == name || f.b.Name == name })
 }
 
-func (r *Rules) pairs(match func(*failedPair) bool) []Pair {
+func (rules *Rules) pairs(match func(*failedPair) bool) []Pair {
 	var all []Pair
-	for _, f := range r.failed {
+	for _, f := range rules.failed {
 		if f.reason != "" && match(f) {
 			a, b := f.byName()
 			all = append(all, Pair{a.Name, b.Name, f.reason})

@@ -11,9 +11,9 @@ import (
 // one in another topology. From then on, their group may still be joined with any group that adds nothing new to it.
 
 // addTopologies fills in g.topologies and g.delegates.
-func (r *Rules) addTopologies(g *group) {
+func (rules *Rules) addTopologies(g *group) {
 	for id := range g.all.All() {
-		n := r.ids[id]
+		n := rules.ids[id]
 		if g.members.Has(id) && !g.hasMembersOf(n.Topology) {
 			g.topologies = append(g.topologies, n.Topology)
 		}
