@@ -72,3 +72,8 @@ func TestMerge(t *testing.T) {
 	at := func(n Node, address string) Node { n.Address = address; return n }
 	require.Equal(t, []Node{at(a, "h:1"), b}, Merge([]Node{b, a}, []Node{at(a, "h:1"), at(a, "h:2")}))
 }
+
+func TestMergeKeepsEachPatternOnce(t *testing.T) {
+	nodes := []Node{{Name: "a@h", Basename: "web-*"}, {Name: "a@h", Basename: "jobs-*"}, {Name: "a@h"}}
+	require.Equal(t, nodes, Merge(nodes, nodes))
+}

@@ -129,13 +129,20 @@ func Merge(lists ...[]Node) []Node {
 	slices.SortStableFunc(all, func(a, b Node) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(rank(a), rank(b)))
 	})
-	guess := func(n Node) string { // nodes with the same name but different Basename patterns aren't duplicates
+	type identity struct{ name, pattern string }
+	seen := make(map[identity]bool, len(all))
+	merged := all[:0]
+	for _, n := range all {
+		id := identity{name: n.Name}
 		if IsPattern(n.Basename) {
-			return n.Basename
+			id.pattern = n.Basename
 		}
-		return ""
+		if !seen[id] {
+			seen[id] = true
+			merged = append(merged, n)
+		}
 	}
-	return slices.CompactFunc(all, func(a, b Node) bool { return a.Name == b.Name && guess(a) == guess(b) })
+	return merged
 }
 
 // A Set contains all the nodes that a strategy currently knows, in any order. Duplicates are ignored.
