@@ -72,10 +72,14 @@ func (n *Node) connectListed(ctx context.Context, name string) error {
 		return &engine.AbsentError{Err: err}
 	}
 	e, ok := errors.AsType[*handshake.Error](err)
-	if ok && n.engine.Accepts(name, e.Other) { // the engine will retry with that name, at the same address
+	if !ok || e.Other == "" { // the node hasn't revealed another name
+		return err
+	}
+	n.checkVirtualAddress(ctx, name, e.Other)
+	if n.engine.Accepts(name, e.Other) { // the engine will retry with that name, at the same address
 		return &engine.OwnNameError{Name: e.Other, Err: err}
 	}
-	if !ok || !e.Same {
+	if !e.Same {
 		return err
 	}
 	_, failed := n.peers.Connect(ctx, gen.Atom(e.Other), false)

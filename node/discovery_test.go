@@ -367,3 +367,15 @@ func rejectDuplicates(t *testing.T, n *Node, connected string) (address string, 
 	})
 	return listener.Addr().String(), rejected
 }
+
+// An SRV record gives the port of a node, whose name then matches any pattern. A failed handshake reveals no name.
+func TestWrongCookieOfGuessedNodeIsReported(t *testing.T) {
+	t.Parallel()
+	port := freeport.Get()
+	shop := start(t, "shop@127.0.0.1", port, func(cfg *Config) { cfg.Cookie = "another" })
+	source := make(fakeStrategy)
+	n := start(t, "go@127.0.0.1", port, discovers(source, engine.PruneNever))
+	decisions := n.Events().Subscribe(t.Context(), events.Discovery())
+	source <- strategy.Set{Nodes: []strategy.Node{{Name: "guess@127.0.0.1", Address: shop.Addr().String(), Basename: "*"}}}
+	require.Contains(t, decision(t, decisions, engine.KindFailed, shop.Name()).Reason, "cookie")
+}

@@ -57,6 +57,8 @@ type Node struct {
 	mesh   *mesh
 	hub    events.Hub
 
+	virtualHosts sync.Map // the hosts that checkVirtualAddress has warned about
+
 	ctx        context.Context // canceled when Shutdown has closed the connections
 	cancel     context.CancelFunc
 	stopEngine context.CancelFunc

@@ -11,6 +11,7 @@ import (
 
 	"gonode/dist/handshake"
 	"gonode/events"
+	"gonode/strategy/internal/hosts"
 )
 
 // These constants control when a node is dialed.
@@ -230,6 +231,9 @@ func (c *core) dialed(name string, err error, now time.Time) {
 	}
 	if _, refused := errors.AsType[*handshake.Error](err); !refused && c.isForming(t) {
 		c.retrySoon(t, now)
+	}
+	if c.mayBeVirtual(t) {
+		err = hosts.ExplainOnlyHost(err)
 	}
 	c.recordFailure(t, err, now)
 	if !t.wasUpRecently(now) {

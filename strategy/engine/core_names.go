@@ -57,6 +57,19 @@ func (c *core) isAbsent(t *target) bool {
 	return c.hosts[hostOf(t.name)] > 0
 }
 
+// mayBeVirtual reports whether t's host may be the virtual address of a service: t has never been up, and a source that
+// finds hosts has found nothing else.
+func (c *core) mayBeVirtual(t *target) bool {
+	if !t.since.IsZero() {
+		return false
+	}
+	return slices.ContainsFunc(t.wants, func(w Want) bool {
+		s := c.sources[w.Source]
+		findsHosts := t.byHost || w.basename != ""
+		return findsHosts && s != nil && s.Nodes == 1
+	})
+}
+
 func hostOf(name string) string {
 	_, host, _ := strings.Cut(name, "@")
 	return host

@@ -105,6 +105,9 @@ func (g *Group) name(found strategy.Set) strategy.Set {
 		}
 	}
 	r.Nodes = strategy.Merge(r.Nodes)
+	if len(found.Nodes) == 1 {
+		r.unreachable = ExplainOnlyHost(r.unreachable)
+	}
 	r.explain()
 	return r.Set
 }
