@@ -42,11 +42,12 @@ min_members: 0                   # [live] number of other visible nodes that mus
 wait: 0s                         # how long to wait at startup for min_members, or else for the first discovery: a duration, or
                                  # forever
 
-# Health checks, metrics and events over HTTP. The server is off without listen.
+# Probes, metrics and events over HTTP. The server is off without listen.
 http:
-  listen: [9140]                 # serve the dashboard, health checks, metrics and events at this address: a port on the loopback
-                                 # interface, host:port or unix:PATH
-  ping_interval: 15s             # interval between round-trip measurements, if the HTTP server or the health checks are on
+  listen: [9140]                 # serve the dashboard, probes, metrics and events at this address: a port on the loopback
+                                 # interface, host:port or unix:PATH; also inspects other nodes
+  no_inspect: false              # don't inspect other nodes, even for the HTTP server or a problem hook
+  ping_interval: 15s             # interval between round-trip measurements, with the HTTP server or a problem hook
   error_rate: 5                  # logged errors per second at which a node is bad; a tenth of that is a warning
   no_trace: false                # don't count the errors that Erlang nodes log, which uses a trace session on each
 
@@ -56,8 +57,8 @@ hooks:
   concurrency: 1                 # maximum number of concurrent runs of a hook; 1 preserves the order of events
   secret_file: hook.secret       # file with the key that signs webhooks
   run: ['nodeup,nodedown=logger "$GONODE_EVENT $GONODE_EVENT_NODE"'] # run a program, or post to a URL, for each event, such as
-                                 # nodeup,nodedown=logger (repeatable); problem and solved turn on the health checks; the last 2
-                                 # KiB of a program's output are logged at debug level
+                                 # nodeup,nodedown=logger (repeatable); problem and solved turn on inspection; the last 2 KiB of a
+                                 # program's output are logged at debug level
 
 # [live] Sources of nodes. Each topology has a name of your choice and a strategy. The node connects to all nodes that at least
 # one topology finds. libcluster's names for strategies and keys also work, such as Cluster.Strategy.Gossip. Every topology can also

@@ -30,6 +30,7 @@ const Version = dashboard.Version
 //	Changes     nodes that have started or left, most recent first
 //	Resolved    problems that have been resolved, most recent first
 //	Asked       when the nodes were last queried
+//	NoInspect   whether Config.NoInspect is set, so that the problems of other nodes are unknown
 type Members = dashboard.Members
 
 // Values of Member.Kind.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"gonode/events"
 	"gonode/internal/format/eventjson"
@@ -28,9 +29,7 @@ func (s *Server) cluster(found health.Cluster, members Members) health.Cluster {
 		// Skip former members that only the mesh source lists, because the survey already reports them if they are missing.
 		hasLeft := m.Connects > 0 && slices.Equal(m.Sources, []string{"mesh"})
 		if unreachable[m.Node] && !surveyed[m.Node] && !hasLeft {
-			found.Nodes = append(found.Nodes, health.Node{
-				Name: m.Node, Missing: cmp.Or(m.LastError, "it has not been reached yet"), Refuses: discovery.HasRefused(m.Node),
-			})
+			found.Nodes = append(found.Nodes, s.unreachableNode(m, discovery))
 		}
 	}
 	found.Sources = map[string]string{}
@@ -41,6 +40,23 @@ func (s *Server) cluster(found health.Cluster, members Members) health.Cluster {
 	}
 	found.NoStrategy = len(members.Members) == 1 && !s.discovers()
 	return found
+}
+
+// unreachableNode describes a node that discovery lists, but can't connect to.
+func (s *Server) unreachableNode(m Member, discovery *engine.Engine) health.Node {
+	n := health.Node{
+		Name:    discovery.KnownAs(m.Node),
+		Missing: cmp.Or(m.LastError, "it has not been reached yet"),
+		Refuses: discovery.HasRefused(m.Node),
+	}
+	if n.Name != m.Node {
+		n.HostOnly = true
+		n.Missing = strings.ReplaceAll(n.Missing, m.Node, n.Name)
+	}
+	if down := s.node.Past(m.Node).Down; !down.IsZero() {
+		n.Away = time.Since(down)
+	}
+	return n
 }
 
 // discovers reports whether the node has a discovery strategy. The mesh source, which queries members for their peers,
@@ -104,7 +120,8 @@ func nodeProblems(problems []health.Problem) []nodeProblem {
 	var all []nodeProblem
 	for _, p := range problems {
 		for _, node := range p.Nodes {
-			one := nodeProblem{node, p.Service, p.Kind, p.Level}
+			// A crash loop keeps its label if the node's name changes, so that it fires only one alert.
+			one := nodeProblem{cmp.Or(p.Loop, node), p.Service, p.Kind, p.Level}
 			if len(all) < maxNodeProblems && !slices.Contains(all, one) {
 				all = append(all, one)
 			}

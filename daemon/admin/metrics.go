@@ -220,6 +220,10 @@ func (m *metrics) collectProblems(ch chan<- prometheus.Metric) {
 	m.server.mu.Lock()
 	defer m.server.mu.Unlock()
 	for _, kind := range health.Kinds() {
+		isChecked := !m.server.cfg.NoInspect || slices.Contains(health.LocalKinds(), kind)
+		if !isChecked && m.server.counts[kind] == 0 { // a zero would claim that there is no such problem
+			continue
+		}
 		gauge(ch, "problems", "Problems of the cluster by kind. A problem is counted once for each affected node.", m.server.counts[kind], "kind", kind)
 	}
 	for _, t := range m.server.nodeProblems {

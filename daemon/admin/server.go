@@ -35,6 +35,11 @@ type Config struct {
 	// negative, the Server neither measures round-trip times nor queries the other nodes for their load and problems.
 	PingInterval time.Duration
 
+	// NoInspect stops the Server from querying other nodes for their load and problems. It still measures round-trip times,
+	// and reports the problems of its own node and of discovery. It can't tell a crash from a clean shutdown, so a listed
+	// node that has left is only a warning for the first ten minutes.
+	NoInspect bool
+
 	// NoTrace turns off the counting of errors logged by Erlang nodes. Counting uses a trace session on each node that
 	// runs OTP 27 or later. With NoTrace, logged errors are listed as not checked.
 	NoTrace bool
@@ -117,7 +122,7 @@ func New(n *node.Node, cfg Config) *Server {
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.metrics = newMetrics(s)
-	s.survey = survey.New(survey.Config{Node: n, NoTrace: cfg.NoTrace, ErrorRate: cfg.ErrorRate, Done: s.report})
+	s.survey = survey.New(survey.Config{Node: n, NoInspect: cfg.NoInspect, NoTrace: cfg.NoTrace, ErrorRate: cfg.ErrorRate, Done: s.report})
 	s.pinger = newPinger(n, cfg.PingInterval, s.metrics, s.survey.Wake)
 	s.handler = s.routes()
 	return s

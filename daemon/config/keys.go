@@ -146,12 +146,14 @@ func (c *Config) options() []option {
 			help:"number of other visible nodes that must be connected before the node is ready; pruning keeps as many"`),
 		key(&n.Wait, into(orWord("forever", -1, waitTime)), `config:"wait" default:"0s" flag:"wait" type:"duration"
 			help:"how long to wait at startup for min_members, or else for the first discovery: a duration, or forever"`),
-		group("http", "Health checks, metrics and events over HTTP. The server is off without listen.",
+		group("http", "Probes, metrics and events over HTTP. The server is off without listen.",
 			key(&c.HTTP.Listen, into(input.Checked(input.Address, admin.CheckListen)), `config:"listen" default:"(off)"
-				example:"[9140]" flag:"http" type:"address" help:"serve the dashboard, health checks, metrics and events
-				at this address: a port on the loopback interface, host:port or unix:PATH"`),
+				example:"[9140]" flag:"http" type:"address" help:"serve the dashboard, probes, metrics and events
+				at this address: a port on the loopback interface, host:port or unix:PATH; also inspects other nodes"`),
+			key(&c.HTTP.NoInspect, nil, `config:"no_inspect" default:"false" flag:"no-inspect"
+				help:"don't inspect other nodes, even for the HTTP server or a problem hook"`),
 			key(&c.HTTP.PingInterval, nil, `config:"ping_interval" default:"15s" flag:"ping-interval"
-				help:"interval between round-trip measurements, if the HTTP server or the health checks are on"`),
+				help:"interval between round-trip measurements, with the HTTP server or a problem hook"`),
 			key(&c.HTTP.ErrorRate, into(survey.ParseErrorRate), `config:"error_rate" default:"5" flag:"error-rate"
 				help:"logged errors per second at which a node is bad; a tenth of that is a warning"`),
 			key(&c.HTTP.NoTrace, nil, `config:"no_trace" default:"false" flag:"no-trace"
@@ -185,7 +187,7 @@ func hookOptions(all *[]hooks.Hook) []option {
 	}), `config:"run" default:"(none)" example:"['nodeup,nodedown=logger \"$GONODE_EVENT $GONODE_EVENT_NODE\"']"
 		flag:"hook" type:"events=program"
 		help:"run a program, or post to a URL, for each event, such as nodeup,nodedown=logger (repeatable); problem
-		and solved turn on the health checks; the last 2 KiB of a program's output are logged at debug level"`)
+		and solved turn on inspection; the last 2 KiB of a program's output are logged at debug level"`)
 	run.private = true
 	run.split = hooks.Split // a plain split on commas would break up event lists such as nodeup,nodedown
 	return []option{

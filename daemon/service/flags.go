@@ -48,7 +48,7 @@ var flagGroups = []cli.FlagGroup{
 	{Title: "Clustering", Flags: []string{"hosts", "form", "hidden", "prune", "min-members", "wait"}},
 	{Title: "Connections", Flags: []string{"cookie", "listen", "epmd*", "tick-time"}},
 	{Title: "TLS", Flags: []string{"tls-*"}},
-	{Title: "Monitoring", Flags: []string{"http", "ping-interval", "no-trace", "log-*"}},
+	{Title: "Monitoring", Flags: []string{"http", "ping-interval", "no-inspect", "no-trace", "log-*"}},
 	{Title: "Hooks", Flags: []string{"hook", "hook-*"}},
 	{Title: "Shutdown", Flags: []string{"drain-time", "stream-drain-time", "stop-time"}},
 }

@@ -92,6 +92,9 @@ func (r *runner) httpConfig(c *config.Config, n *node.Node, logger *slog.Logger)
 	if len(http.Listen) == 0 && !needsChecks {
 		http.PingInterval = -1 // no background polling, since only local commands use the server
 	}
+	if needsChecks && http.NoInspect {
+		logger.Warn("problem hooks miss most problems of other nodes, because no_inspect is set")
+	}
 	socket, err := userSocket(r.App, n.Name())
 	if err != nil {
 		logger.Info("can't create the socket for local commands", "error", err)

@@ -315,6 +315,17 @@ func TestDashboardShowsWhenServerIsUnreachable(t *testing.T) {
 	p.until(shows("#state", "2 problems"))
 }
 
+func TestDashboardSaysThatNodesAreNotInspected(t *testing.T) {
+	c := faultyMembers(5)
+	c.NoInspect = true
+	chrome := startBrowser(t)
+	for _, problems := range []int{len(c.Problems), 0} {
+		c.Problems = c.Problems[:problems]
+		p := chrome.open(t, serveFake(t, always(c)), screen{width: 1280, height: 800})
+		p.until(shows("#problems .asking", "Other nodes aren't inspected"))
+	}
+}
+
 func TestMembersAreListedWithoutJavaScript(t *testing.T) {
 	chrome := startBrowser(t)
 	p := chrome.open(t, "about:blank", screen{width: 1280, height: 800})

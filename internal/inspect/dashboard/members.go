@@ -36,6 +36,7 @@ type Members struct {
 	Changes    []health.Change  `json:"changes"`               // nodes that have started or left, newest first
 	Resolved   []health.Change  `json:"resolved,omitempty"`    // resolved problems, newest first
 	Asked      string           `json:"asked,omitempty"`       // when the nodes were last queried
+	NoInspect  bool             `json:"no_inspect,omitempty"`  // only the responding node is inspected
 }
 
 // The kinds of a Member.
@@ -137,6 +138,7 @@ func AddHealth(m *Members, c health.Cluster, gone []health.Change, asked time.Ti
 	m.Checked, m.NotChecked = health.Checked(c)
 	m.Changes = health.Changes(c, gone)
 	m.Resolved = health.Resolved(gone)
+	m.NoInspect = c.NoInspect
 	m.Asked = Timestamp(asked)
 }
 

@@ -107,6 +107,10 @@ func (n *Node) isReachable() bool {
 // Checked returns a sentence that lists what was checked on all nodes, and text that lists what wasn't, or can't be judged
 // yet. notChecked is empty if nothing was left out.
 func Checked(c Cluster) (checked, notChecked string) {
+	if c.NoInspect {
+		return "This node only checks itself, its discovery and its own connections.",
+			"Not checked: other nodes aren't inspected, because no_inspect is set."
+	}
 	v := newView(c)
 	early := excused(c)
 	var done, gaps []string

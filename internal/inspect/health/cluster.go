@@ -22,8 +22,11 @@ type Cluster struct {
 	// Gone lists the nodes that have left. It is only filled in while the cluster is monitored continuously.
 	Gone []Gone `json:"gone,omitempty"`
 
-	// Crashes counts how often each node has recently gone down without a clean shutdown.
-	Crashes map[string]int `json:"crashes,omitempty"`
+	// Crashes lists the nodes that keep going down without a clean shutdown.
+	Crashes []CrashLoop `json:"-"`
+
+	// NoInspect is true if only the querying node is inspected. Nodes then omits the other connected nodes.
+	NoInspect bool `json:"-"`
 
 	// Shortage is set if gonode run has too few members.
 	Shortage *Shortage `json:"-"`
@@ -55,7 +58,11 @@ type Node struct {
 
 	Program string `json:"-"` // the main package of a Go node; empty if unknown
 	Named   bool   `json:"-"` // discovery has listed the node by name, so it isn't a shell
+	ByHost  bool   `json:"-"` // discovery has listed the node's host, and found the node in epmd there
 	Refuses bool   `json:"-"` // the missing node is running, but has another cookie or other TLS settings
+
+	HostOnly bool          `json:"-"` // the missing node's name is unknown, so Name is its host or address
+	Away     time.Duration `json:"-"` // how long ago the missing node was last connected; 0 if it never was
 
 	TimedOut bool `json:"-"` // the node has left because its connection timed out, so it may still hang or be cut off
 

@@ -13,15 +13,19 @@ import (
 )
 
 // TestEveryOutageIsReportedAndNothingElse generates histories of clusters, and compares the bad problems with what really
-// happened. The exceptions in the episodes are the limits that docs/inspecting.md states.
+// happened. The exceptions in the episodes are the limits that the documentation of Membership states.
 func TestEveryOutageIsReportedAndNothingElse(t *testing.T) {
-	for _, mode := range []discoveryMode{listsNames, listsAddresses, listsSeed} {
+	for _, mode := range []discoveryMode{listsNames, listsAddresses, listsHosts, listsSeed} {
 		t.Run(string(mode), func(t *testing.T) {
 			t.Parallel()
 			for seed := range uint64(40) {
 				w := newWorld(mode, seed)
 				for range 10 {
-					r := w.runEpisode()
+					r := w.runEpisode(episodes)
+					require.Empty(t, r.mistake(), "seed %d:\n%s", seed, strings.Join(w.story, "\n"))
+				}
+				for range 2 {
+					r := w.runEpisode(badReleaseEpisodes)
 					require.Empty(t, r.mistake(), "seed %d:\n%s", seed, strings.Join(w.story, "\n"))
 				}
 			}
@@ -34,8 +38,11 @@ type discoveryMode string
 const (
 	listsNames     discoveryMode = "names"     // a node is listed until the operator removes it, as in a file
 	listsAddresses discoveryMode = "addresses" // a node is listed while it is ready, as in DNS
+	listsHosts     discoveryMode = "hosts"     // the same, but all nodes on its host are listed, as in DNS without a basename
 	listsSeed      discoveryMode = "seed"      // only one node is listed
 )
+
+func (m discoveryMode) isDNS() bool { return m == listsAddresses || m == listsHosts }
 
 // A world is a simulated cluster, and the node that monitors it.
 type world struct {
@@ -52,6 +59,7 @@ type world struct {
 	serial int
 
 	membership Membership
+	journal    Journal
 	problems   []Problem // the bad ones
 	warnings   int
 	result     *result
@@ -72,7 +80,8 @@ type result struct {
 
 	isOutage    bool
 	mayPage     bool // a node has crashed, although there was no outage
-	paged       bool
+	pages       int  // the bad incidents that have begun
+	extraPages  int  // how many more than one it may cause
 	missed      bool // the outage wasn't bad within a minute
 	interrupted bool // its incident ended before the repair
 	repeated    bool // it caused several incidents at once
@@ -87,11 +96,13 @@ func (r result) mistake() string {
 		return "unsolved"
 	case r.repeated:
 		return "repeated"
+	case r.isOutage && r.pages > 1+r.extraPages:
+		return "paged again"
 	case r.limit:
 		return ""
 	case r.interrupted:
 		return "interrupted"
-	case r.paged && !r.isOutage && !r.mayPage:
+	case r.pages > 0 && !r.isOutage && !r.mayPage:
 		return "false page"
 	}
 	return ""
@@ -155,7 +166,8 @@ func (w *world) observe() {
 	maps.Copy(w.named, w.listed)
 	var c Cluster
 	for name, n := range w.nodes {
-		n.Named = w.named[name]
+		n.Named = w.named[name] && w.mode != listsHosts
+		n.ByHost = w.named[name] && w.mode == listsHosts
 		if !n.IsSilent() {
 			n.Pulses[0].At = w.now
 		}
@@ -171,19 +183,27 @@ func (w *world) observe() {
 	}
 	w.membership.Update(w.now, slices.Collect(maps.Values(w.nodes)), w.listed)
 	c.Gone = w.membership.Gone(w.now)
+	c.Crashes = w.membership.Crashes(w.now)
 	v := newView(c)
-	all := slices.Concat(silentRule.find(v), missing(v))
-	w.problems = slices.DeleteFunc(slices.Clone(all), func(p Problem) bool { return p.Level != Bad })
-	w.warnings = len(all) - len(w.problems)
-	if len(w.problems) > 0 && !w.result.paged {
-		w.result.paged = true
-		w.tell("  paged: %q", texts(w.problems))
+	w.track(slices.Concat(silentRule.find(v), missingRule.find(v)))
+}
+
+// track counts the pages that the problems cause.
+func (w *world) track(problems []Problem) {
+	begun, _ := w.journal.Track(w.now, problems)
+	for _, incident := range begun {
+		if incident.Level == Bad {
+			w.result.pages++
+			w.tell("  paged: %s", incident.Text)
+		}
 	}
+	w.problems = slices.DeleteFunc(slices.Clone(problems), func(p Problem) bool { return p.Level != Bad })
+	w.warnings = len(problems) - len(w.problems)
 }
 
 func (w *world) newName(role string) string {
 	w.serial++
-	if w.mode == listsAddresses {
+	if w.mode.isDNS() {
 		return fmt.Sprintf("%s@10.0.0.%d", role, w.serial)
 	}
 	return fmt.Sprintf("%s%d@h", role, w.serial)
@@ -231,7 +251,7 @@ func (w *world) end(name string, how Ending) {
 	w.nodes[name].Ending = how
 	delete(w.nodes, name)
 	w.wait(5 * time.Second)
-	if w.mode == listsAddresses {
+	if w.mode.isDNS() {
 		delete(w.listed, name)
 	}
 }
@@ -252,7 +272,7 @@ func (w *world) anyNode(g *group) string { return g.names[w.random.IntN(len(g.na
 func (w *world) outage() {
 	w.result.isOutage = true
 	w.wait(55 * time.Second)
-	w.result.missed = !w.result.paged
+	w.result.missed = w.result.pages == 0
 	for range 1 + w.random.IntN(30) {
 		w.result.interrupted = w.result.interrupted || len(w.problems) == 0
 		w.result.repeated = w.result.repeated || len(w.problems) > 1
@@ -278,8 +298,15 @@ var episodes = map[string]func(*world, *group){
 	"rollback":                  (*world).rollback,
 }
 
+// badReleaseEpisodes end each history.
+var badReleaseEpisodes = map[string]func(*world, *group){
+	"crash loop":               (*world).crashLoop,
+	"crash loop of a new node": (*world).crashLoopOfNewNode,
+	"shell on a member's host": (*world).shellOnHost,
+}
+
 // runEpisode lets something happen to one application. Afterwards, the cluster is whole, and no incident may remain.
-func (w *world) runEpisode() result {
+func (w *world) runEpisode(episodes map[string]func(*world, *group)) result {
 	names := slices.Sorted(maps.Keys(episodes))
 	name := names[w.random.IntN(len(names))]
 	g := w.groups[w.random.IntN(len(w.groups))]
@@ -373,6 +400,15 @@ func (w *world) shell(*group) {
 	w.visit(w.newName("remsh"), &group{}, w.pick(20*time.Second, time.Hour))
 }
 
+func (w *world) shellOnHost(g *group) {
+	_, host := parts(w.anyNode(g))
+	name := "debug@" + host
+	if w.mode == listsHosts {
+		w.listed[name] = true
+	}
+	w.visit(name, &group{}, w.pick(20*time.Second, time.Hour))
+}
+
 // mayBeDeployment reports whether counts can't tell a crash from a step of a deployment.
 func (w *world) mayBeDeployment(g *group) bool {
 	return w.mode != listsNames && w.now.Sub(g.changed) <= deployTime
@@ -395,6 +431,9 @@ func (w *world) killAfterScaleUp(g *group) {
 func (w *world) killDuringJob(*group) {
 	shop := w.groups[0]
 	w.result.limit = w.mode == listsSeed || len(shop.names) == 1 || w.mayBeDeployment(shop)
+	if w.result.limit {
+		w.result.extraPages = 1 // the job may be taken for the replacement
+	}
 	job, name := w.newName("backfill"), w.anyNode(shop)
 	w.connect(job, shop)
 	w.wait(time.Minute)
@@ -443,6 +482,44 @@ func (w *world) rollback(g *group) {
 	w.wait(15 * time.Second)
 	w.end(name, []Ending{"", GaveUp}[w.random.IntN(2)])
 	w.remove(name, g)
+}
+
+func (w *world) crashLoop(g *group) { w.keepCrashing(w.anyNode(g), g) }
+
+func (w *world) crashLoopOfNewNode(g *group) {
+	name := w.add(g)
+	w.wait(15 * time.Second)
+	w.keepCrashing(name, g)
+}
+
+// keepCrashing restarts a node with a growing backoff, as Kubernetes does, until it recovers or is rolled back.
+func (w *world) keepCrashing(name string, g *group) {
+	w.result.isOutage = true
+	w.result.extraPages = ManyRestarts - 1 // the first crashes don't show that it is a loop
+	keepsName := w.flip()
+	uptime := w.pick(10*time.Second, 3*time.Minute)
+	maxBackoff := w.pick(10*time.Second, 5*time.Minute)
+	how := []Ending{"", GaveUp}[w.random.IntN(2)]
+	for crash := 1; crash <= 8; crash++ {
+		w.end(name, how)
+		w.wait(min(5*time.Second<<crash, maxBackoff))
+		w.replace(name, g, keepsName)
+		if !keepsName {
+			name = g.names[len(g.names)-1]
+		}
+		w.wait(uptime)
+		if crash >= ManyRestarts && len(w.problems) == 0 {
+			w.result.interrupted = true
+		}
+	}
+	w.result.missed = w.result.pages == 0
+	if rollsBack := w.flip(); rollsBack {
+		w.add(g)
+		w.wait(20 * time.Second)
+		w.remove(name, g)
+		w.end(name, Stopped)
+	}
+	w.wait(stableTime)
 }
 
 func TestListedNodeThatStaysDownAfterAShutdownIsBad(t *testing.T) {

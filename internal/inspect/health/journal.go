@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"maps"
@@ -10,8 +11,9 @@ import (
 
 // Journal tracks the open problems, and keeps the latest changes. The zero value is ready to use.
 type Journal struct {
-	open    map[string]Incident // by ID
-	changes []Change            // oldest first
+	open    map[string]Incident  // by ID
+	seen    map[string]time.Time // when each current problem first appeared, by ID
+	changes []Change             // oldest first
 }
 
 // Incident is a problem from its beginning to its end.
@@ -43,13 +45,16 @@ func (p *Problem) ids() (ids []string) {
 // that affects several nodes is tracked under the first of them, and ends when no such problem lists that node.
 func (j *Journal) Track(now time.Time, problems []Problem) (begun, ended []Incident) {
 	open := map[string]Incident{}
+	seen := map[string]time.Time{}
 	for _, p := range problems {
 		for i, id := range p.ids() {
 			if _, isDone := open[id]; isDone {
 				continue
 			}
 			before, wasOpen := j.open[id]
-			if i > 0 { // the other nodes only keep their earlier incidents open
+			seen[id] = cmp.Or(j.seen[id], now)
+			mayOpen := i == 0 && p.Loop == "" && now.Sub(seen[id]) >= p.delay
+			if !mayOpen { // it only keeps an earlier incident open
 				if wasOpen {
 					open[id] = before
 				}
@@ -72,6 +77,7 @@ func (j *Journal) Track(now time.Time, problems []Problem) (begun, ended []Incid
 		}
 	}
 	j.open = open
+	j.seen = seen
 	return begun, ended
 }
 

@@ -131,3 +131,25 @@ func TestProblemKeepsItsIDWhileItChanges(t *testing.T) {
 		require.Len(t, ids, 1, name)
 	}
 }
+
+func TestFailedQueryOpensAnIncidentOnlyIfTheNodeStays(t *testing.T) {
+	for ending, delay := range map[Ending]time.Duration{"": uncheckedDelay, GaveUp: shutdownDelay} {
+		n := healthyNode("shop@h")
+		n.Ending = ending
+		n.Record(Outcome{State: Failed, Reason: "the query timed out"}, QueryApplications)
+		problems := Find(Cluster{Nodes: []Node{n}})
+		var j Journal
+
+		begun, _ := j.Track(now, problems)
+		require.Empty(t, begun)
+		_, ended := j.Track(now.Add(time.Second), nil)
+		require.Empty(t, ended)
+
+		later := now.Add(time.Hour)
+		j.Track(later, problems)
+		begun, _ = j.Track(later.Add(delay-time.Second), problems)
+		require.Empty(t, begun)
+		begun, _ = j.Track(later.Add(delay), problems)
+		require.Len(t, begun, 1)
+	}
+}

@@ -1,9 +1,6 @@
 package health
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // Ending describes how a node terminated. It is empty if the node simply disappeared, for example because it was killed.
 type Ending string
@@ -34,7 +31,6 @@ type member struct {
 	started time.Time // when the first incarnation started; zero if unknown
 	joined  time.Time // zero if it was already running when monitoring began
 	listed  bool      // discovery lists it by name now
-	crashes []time.Time
 
 	applications []application // the started applications, the main one first; nil for a shell
 	application  application   // the one that it is counted for
@@ -57,13 +53,13 @@ type departure struct {
 	downSince  time.Time // when the last node of its application was shut down, if the application is still expected
 	excused    bool      // it isn't expected back
 	hasStandIn bool
+	replacedBy string // the node that has joined since then and taken its place, if any
 }
 
 // newMember returns a member that has just joined. former is an earlier node with the same name that was excused, or nil.
 func newMember(name string, now time.Time, former *member) *member {
 	m := &member{role: Role(name), joined: now, visitor: true, added: true}
 	if former != nil {
-		m.crashes = former.crashes
 		m.visitor = former.visitor
 	}
 	return m
@@ -89,8 +85,8 @@ func (m *member) observe(n *Node, began time.Time) {
 	}
 }
 
-// leave records that the node has left.
-func (m *member) leave(now time.Time) {
+// leave records that the node has left, and reports whether that counts toward a crash loop.
+func (m *member) leave(now time.Time) (isCrash bool) {
 	if m.visitor && m.standsInFor != nil { // it leaves fewer nodes behind than the application had
 		m.takePlaceOf(m.standsInFor)
 	}
@@ -99,11 +95,9 @@ func (m *member) leave(now time.Time) {
 	}
 	m.departure = departure{left: now, ending: m.node.Ending, wasListed: m.listed, excused: m.visitor}
 	if m.ending == Stopped {
-		return
+		return false
 	}
-	if !m.visitor || m.mayBoot {
-		m.crashes = append(recent(m.crashes, min(len(m.crashes), maxGone)), now)
-	}
+	return !m.visitor || m.mayBoot
 }
 
 // takePlaceOf counts m instead of a lost node.
@@ -112,12 +106,23 @@ func (m *member) takePlaceOf(lost *member) {
 	m.placed = true
 	m.added = lost.added
 	m.standsInFor = nil
-	m.crashes = slices.Concat(lost.crashes, m.crashes)
-	lost.crashes = nil
 	lost.excused = true
+	if m.joinedAfterLossOf(lost) {
+		lost.replacedBy = m.node.Name
+	}
 }
 
 func (m *member) isPresent() bool { return m.left.IsZero() }
+
+func (m *member) hasCrashed() bool { return !m.isPresent() && m.ending != Stopped }
+
+// isNamed reports whether discovery has listed m by name. Listing the host of a member amounts to the same.
+func (m *member) isNamed() bool {
+	if m.node.ByHost && (!m.visitor || m.node.Opaque) {
+		return true
+	}
+	return m.node.Named
+}
 
 // isNewAt reports whether m wasn't yet part of its application's count at the given time.
 func (m *member) isNewAt(t time.Time) bool { return !m.placed && t.Sub(m.joined) < deployTime }
@@ -153,6 +158,7 @@ func (m *member) describe(now time.Time) Gone {
 	case !m.downSince.IsZero() && now.Sub(m.downSince) >= restartTime:
 		g.Overdue = true
 		g.down = m.application
+		g.listed = m.listed
 	case now.Sub(m.left) < deployTime: // it may be restarting
 	case m.listed:
 		g.Overdue = true

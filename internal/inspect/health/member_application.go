@@ -25,6 +25,9 @@ func (a application) String() string {
 	return "The group " + a.role
 }
 
+// id returns a string that differs for each application.
+func (a application) id() string { return a.name + "/" + a.role + "/" + a.program }
+
 // applicationsOf returns the applications that a node could be counted for, the main one first. It returns nil if the node
 // runs none, or is still starting them.
 func applicationsOf(n *Node, role string) (all []application) {

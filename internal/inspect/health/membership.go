@@ -14,24 +14,53 @@ const (
 	rollbackTime = 30 * time.Second // how long a crash is reported if discovery then drops the node, and enough others remain
 	visitorTime  = 10 * time.Second // how long discovery may still list a visitor that has left
 	commandTime  = 3 * time.Second  // a program that stops this soon after joining is a command, and not an application
-	maxGone      = 100              // limits how many former members, crashes and changes are remembered
+	maxGone      = 100              // limits how many former members and changes are remembered
 )
 
-// Membership decides which of the nodes that have left are missing. The zero value is ready to use. It follows the five
-// rules in docs/inspecting.md:
+// Membership decides which of the nodes that have left are missing. The zero value is ready to use. It follows five rules, in
+// which a Go program counts as an application:
 //
 //  1. A node that discovery lists by name must be connected.
 //  2. For other members, the nodes of each application are counted. A crash must be made up for, but a clean shutdown lowers
 //     the count.
-//  3. New nodes may belong to a deployment, so the count doesn't include them for ten minutes.
-//  4. The count never drops to zero while discovery lists the application, or if it is the last one.
-//  5. Visitors aren't counted (visitors.go).
+//  3. New nodes may belong to a deployment, so the count doesn't include them for ten minutes. Such a node can replace one
+//     that is shut down or killed, and needs no replacement itself.
+//  4. The count never drops to zero while discovery lists the application, or if it is the last one besides our own.
+//  5. Jobs and shells aren't counted (visitors.go).
+//
+// # Deployments
+//
+// Counts can't tell every crash from a deployment, so Membership errs on the side of reporting, and then ends the problem.
+// Under rule 3, a node that is killed or fails is missing:
+//
+//   - not at all, if discovery had already dropped it;
+//   - until discovery drops it, and for at least 30 seconds, if it was still listed;
+//   - for ten minutes, if discovery never listed it by name, or if it hung first.
+//
+// Rule 3 doesn't apply if a node's connection has timed out, or if an older node has failed or hung. A node that joins within
+// two minutes of a shutdown counts as its replacement, even if a rollback then removes it.
+//
+// # Jobs and shells
+//
+// An Erlang node that joins later, and that discovery never lists by name, is taken for a job or a shell unless it replaces a
+// member, is named like one (shop3 beside shop1), or runs an application for ten minutes. Until then, its loss isn't reported.
+// If discovery lists all nodes of an application, and more than one, it isn't just a seed. Another node that runs this
+// application then only becomes a member if it is named like one and also replaces one or stays for ten minutes.
+//
+// A name that a strategy has read from epmd isn't listed by name. But DNS and Kubernetes list a host because it runs a member,
+// so a node there counts as listed, unless it runs beside a member with another role and has no application of its own.
+//
+// # Crash loops
+//
+// Three crashes are a loop unless the node stayed up for ten minutes between them. If they may have been jobs or steps of a
+// deployment, they must occur within five minutes. A replacement with a new name continues the loop only if it crashes too.
 type Membership struct {
 	Self string // the monitoring node, if it is a member
 
 	began   time.Time
 	present map[string]*member
 	gone    map[string]*member
+	crashes map[string]*crashSeries // by the names of the nodes that have crashed
 }
 
 // Update records the nodes that are present and the names that discovery lists, and returns the members that have left
@@ -41,13 +70,15 @@ func (r *Membership) Update(now time.Time, nodes []*Node, listed map[string]bool
 	if r.present == nil {
 		r.began = now
 		r.gone = map[string]*member{}
+		r.crashes = map[string]*crashSeries{}
 	}
-	left := r.recordNodes(now, nodes)
-	for m := range r.all {
-		m.listed = m.node.Named && listed[m.node.Name]
-	}
+	r.ageCrashes(now)
+	left, crashed := r.recordNodes(now, nodes)
 	r.assignApplications()
 	r.sortOutVisitors(now)
+	for m := range r.all {
+		m.listed = m.isNamed() && listed[m.node.Name]
+	}
 	for _, m := range left {
 		if !m.visitor {
 			lost = append(lost, m.node.Name)
@@ -55,18 +86,27 @@ func (r *Membership) Update(now time.Time, nodes []*Node, listed map[string]bool
 	}
 	r.findStoppedApplications(lost)
 	r.count(now)
+	for _, m := range crashed {
+		r.recordCrash(m, now)
+	}
 	r.forget(now)
 	return lost
 }
 
-// recordNodes makes nodes the present ones. It returns those that have left, sorted by name.
-func (r *Membership) recordNodes(now time.Time, nodes []*Node) (left []*member) {
+// recordNodes makes nodes the present ones. It returns those that have left, sorted by name, and those that have
+// crashed, even if they are already back.
+func (r *Membership) recordNodes(now time.Time, nodes []*Node) (left, crashed []*member) {
+	leave := func(m *member) {
+		if isCrash := m.leave(now); isCrash {
+			crashed = append(crashed, m)
+		}
+	}
 	before := r.present
 	r.present = make(map[string]*member, len(nodes))
 	for _, n := range nodes {
 		m := cmp.Or(before[n.Name], r.gone[n.Name])
 		if m != nil && m.isPresent() && m.node != n {
-			m.leave(now)
+			leave(m)
 		}
 		if m == nil || m.excused {
 			m = newMember(n.Name, now, m)
@@ -77,12 +117,12 @@ func (r *Membership) recordNodes(now time.Time, nodes []*Node) (left []*member) 
 	}
 	for _, name := range slices.Sorted(maps.Keys(before)) {
 		if m := before[name]; r.present[name] == nil {
-			m.leave(now)
+			leave(m)
 			r.gone[name] = m
 			left = append(left, m)
 		}
 	}
-	return left
+	return left, crashed
 }
 
 // all yields the nodes that are present or gone.
@@ -160,7 +200,7 @@ func (m *member) makesUpFor(lost *member, now time.Time) bool {
 func (m *member) wasReportedEnough(now time.Time) bool {
 	away := now.Sub(m.left)
 	switch {
-	case !m.node.Named || m.hasHung():
+	case !m.isNamed() || m.hasHung():
 		return away >= deployTime
 	case m.wasListed:
 		return away >= rollbackTime
@@ -248,7 +288,7 @@ func (r *Membership) isOver(m *member, now time.Time) bool {
 	switch {
 	case m.excused && m.listed:
 		return true // it is expected again, and is reported like any listed node that can't be reached
-	case m.visitor && m.crashes == nil:
+	case m.visitor && r.crashes[m.node.Name] == nil:
 		return away > visitorTime
 	case m.excused:
 		return away > deployTime
@@ -276,6 +316,7 @@ func (r *Membership) Dismiss(name string) bool {
 		return false
 	}
 	delete(r.gone, name)
+	maps.DeleteFunc(r.crashes, func(_ string, s *crashSeries) bool { return s.node == dismissed })
 	if !dismissed.downSince.IsZero() {
 		maps.DeleteFunc(r.gone, func(_ string, m *member) bool { return m.application == dismissed.application })
 	}
@@ -288,20 +329,6 @@ func (r *Membership) Gone(now time.Time) (all []Gone) {
 		all = append(all, m.describe(now))
 	}
 	return all
-}
-
-// Crashes counts how often each node has recently gone down without a clean shutdown. A node inherits the count of the
-// node that it replaced.
-func (r *Membership) Crashes(now time.Time) map[string]int {
-	counts := map[string]int{}
-	for m := range r.all {
-		for _, at := range m.crashes {
-			if now.Sub(at) < restartsTime {
-				counts[m.node.Name]++
-			}
-		}
-	}
-	return counts
 }
 
 func byName(a, b *member) int      { return strings.Compare(a.node.Name, b.node.Name) }

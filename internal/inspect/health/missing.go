@@ -32,25 +32,6 @@ func tooFewMembers(v *view) []Problem {
 	}}
 }
 
-// crashes finds nodes in a restart loop.
-func crashes(v *view) (found []Problem) {
-	for _, name := range slices.Sorted(maps.Keys(v.Crashes)) {
-		if times := v.Crashes[name]; times >= ManyRestarts {
-			found = append(found, Problem{
-				Kind:  KindCrashes,
-				Level: Bad,
-				Nodes: []string{name},
-				Text:  fmt.Sprintf("%s has gone down %d times in %s", name, times, duration(restartsTime)),
-				many:  "keep going down",
-				Note:  fmt.Sprintf("down %d times", times),
-				Why:   "It keeps crashing or being killed and is then restarted, or its connection keeps failing.",
-				Fix:   "Read the end of its log from before the last restart, and check its host for out-of-memory kills and failing probes.",
-			})
-		}
-	}
-	return found
-}
-
 // missing finds nodes that aren't connected although they are configured, belong to a database, or used to be members.
 func missing(v *view) (found []Problem) {
 	gone := v.goneByName()
@@ -70,7 +51,7 @@ func missing(v *view) (found []Problem) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(why)) {
-		found = append(found, missingNode(name, why[name], gone[name]))
+		found = append(found, v.missingNode(name, why[name], gone[name]))
 	}
 	return append(found, v.stoppedApplications()...)
 }
@@ -112,7 +93,7 @@ func (v *view) expectedNodes(gone map[string]Gone) map[string]string {
 }
 
 // missingNode returns the problem of one node. g is zero if the node wasn't seen leaving.
-func missingNode(name, why string, g Gone) Problem {
+func (v *view) missingNode(name, why string, g Gone) Problem {
 	p := Problem{
 		Kind:  KindMissing,
 		Level: Bad,
@@ -124,8 +105,15 @@ func missingNode(name, why string, g Gone) Problem {
 		Fix:   "Check whether it is running. If it is, find out why it can't be reached. If not, read the end of its log.",
 		Run:   command("gonode doctor %s", name),
 		Gone:  g.Overdue,
+		Loop:  v.loopOf(name),
 	}
 	switch {
+	case v.isHostOnly(name):
+		p.Text = "The node at " + name + " is missing"
+		p.Fix = "Discovery lists this host. Check whether the host and its node are running, and whether they can be reached."
+		p.Run = nil
+	case v.mayBeRestarting(name):
+		p.Level = Warn
 	case g.listed:
 		p.Fix = "Start it again, or remove it from discovery if it is no longer needed."
 	case g.Ending == Stopped:
@@ -135,8 +123,22 @@ func missingNode(name, why string, g Gone) Problem {
 	return p
 }
 
-// stoppedApplications returns one problem for each application whose nodes have all been shut down. The problem belongs to
-// the first of these nodes, so that it causes one incident and one alert.
+func (v *view) isHostOnly(name string) bool {
+	n := v.byName[name]
+	return n != nil && n.HostOnly
+}
+
+// mayBeRestarting reports whether a missing node that wasn't inspected may have been shut down by a deployment.
+func (v *view) mayBeRestarting(name string) bool {
+	n := v.byName[name]
+	if !v.NoInspect || n == nil || n.Refuses {
+		return false
+	}
+	return n.Away > 0 && n.Away < deployTime
+}
+
+// stoppedApplications returns one problem for each application whose nodes have all been shut down. Its incident is
+// identified by the application, because Go nodes that started at different times remember different nodes.
 func (v *view) stoppedApplications() (found []Problem) {
 	nodes := map[application][]Gone{}
 	for _, g := range v.Gone {
@@ -153,20 +155,42 @@ func (v *view) stoppedApplications() (found []Problem) {
 			names = append(names, g.Node)
 		}
 		slices.Sort(names)
+		node := representative(gone)
 		found = append(found, Problem{
-			Kind:  KindMissing,
-			Level: Bad,
-			Nodes: names[:1],
-			Text:  fmt.Sprintf("%s has no node left: %s %s missing", app, list(names), plural(int64(len(names)), "is", "are")),
-			Note:  "missing",
-			Why:   "Its nodes were shut down cleanly, but none has joined the cluster again. A new release may be failing to start.",
-			Fix:   "Read the end of their logs, and start them again or roll back. If they are no longer needed, remove them from discovery.",
-			Run:   command("gonode doctor %s", names[0]),
-			Gone:  true,
+			Kind:   KindMissing,
+			Level:  Bad,
+			about:  app.id(),
+			shared: true,
+			Nodes:  []string{node},
+			Text:   fmt.Sprintf("%s has no node left: %s %s missing", app, list(names), plural(int64(len(names)), "is", "are")),
+			Note:   "missing",
+			Why:    "Its nodes were shut down cleanly, but none has joined the cluster again. A new release may be failing to start.",
+			Fix:    "Read the end of their logs, and start them again or roll back. If they are no longer needed, remove them from discovery.",
+			Run:    command("gonode doctor %s", node),
+			Gone:   true,
 		})
 	}
 	slices.SortFunc(found, func(a, b Problem) int { return slices.Compare(a.Nodes, b.Nodes) })
 	return found
+}
+
+// representative chooses the node that labels the alert for a stopped application, from its nodes, oldest first. It passes
+// over those that an earlier scale-down may have removed, which other Go nodes may never have seen.
+func representative(gone []Gone) string {
+	last := gone[len(gone)-1]
+	var listed, latest []string
+	for _, g := range gone {
+		if g.listed {
+			listed = append(listed, g.Node)
+		}
+		if last.Time.Sub(g.Time) < restartTime {
+			latest = append(latest, g.Node)
+		}
+	}
+	if listed != nil {
+		return slices.Min(listed)
+	}
+	return slices.Min(latest)
 }
 
 // isReportedOtherwise reports whether the shutdown of an application's nodes, oldest first, has already caused a problem.

@@ -15,6 +15,7 @@ import (
 var traits = map[string]func(*Node){
 	"@named":  func(n *Node) { n.Named = true },
 	"@listed": func(n *Node) { n.Named = true },
+	"@dns":    func(n *Node) { n.ByHost = true },
 	"@tool": func(n *Node) {
 		n.Scan.Applications = slices.Insert(n.Scan.Applications, 0, Application{"tool", "1", true})
 	},
@@ -103,6 +104,12 @@ func TestLostNodesAreMissingUntilReplaced(t *testing.T) {
 		{"a shell leaves", []string{"0 : a1", "1 : a1 x1", "2 : a1"}, ""},
 		{"a shell that was connected from the start leaves", []string{"0 : a1 x1", "2 : a1"}, ""},
 		{"no node runs an application", []string{"0 : x1 x2", "1 : x1 x2 x3", "2 : x1"}, "x2"},
+		{"a shell leaves a listed host", []string{"0 : a1@dns", "1 : a1@dns x1@dns", "2 : a1@dns"}, ""},
+		{"shells were there from the start", []string{"0 : z1@dns x1@dns x2@dns", "1 : z1@dns x1@dns x2@dns", "2 : z1@dns"}, ""},
+		{"a shell visits the host of a crashed node", []string{"0 : a1@dns", "1 : ", "2 : x1@dns", "3 : "}, "a1@dns"},
+		{"a job halts on a listed host", []string{"0 : a1@dns", "1 : a1@dns a-job@dns", "2 : a1@dns"}, ""},
+		{"a new application on a listed host is killed", []string{"0 : a1@dns", "1 : a1@dns b1@dns", "2 : a1@dns"}, "b1@dns"},
+		{"the only node of a listed host is killed", []string{"0 : a1@dns", "1 : a1@dns x1@dns2", "2 : a1@dns"}, "x1@dns2"},
 		{"a runner ends", []string{"0 : a1", "1 a2 b1: a1 a2 b1", "2 : a1", "60 : a1"}, ""},
 		{"blue and green", []string{"0 : a1 a2", "1 a1 a2: a1 a2 a-green1 a-green2", "2 : a-green1 a-green2", "15 : a-green1 a-green2"}, ""},
 		{"blue is killed", []string{"0 : a1 a2", "1 : a1 a2 a-green1 a-green2", "2 : a-green1 a-green2", "12 : a-green1 a-green2"}, ""},
@@ -198,12 +205,60 @@ func TestNodeThatCrashesWhileItBootsIsNoShell(t *testing.T) {
 func TestRestartLoopIsFoundEvenIfNameChanges(t *testing.T) {
 	for steps, want := range map[string][]string{
 		"0 : a1 a2, 1 : a1, 1 : a1 a2, 2 : a1, 2 : a1 a2, 3 : a1, 3 : a1 a2":       {"a2 has gone down 3 times in 5 minutes"},
-		"0 : a1 a2, 1 : a1 a3, 2 : a1 a4, 3 : a1 a5":                               {"a5 has gone down 3 times in 5 minutes"},
-		"0 : a1 a2, 1 : a1, 1 : a1 a2, 2 : a1, 2 : a1 a2, 3 : a1, 9 : a1 a2":       {},
+		"0 : a1 a2, 1 : a1 a3, 2 : a1 a4, 3 : a1 a5":                               {"a4 has gone down 3 times in 5 minutes"},
+		"0 : a1 a2, 1 : a1, 1 : a1 a2, 2 : a1, 2 : a1 a2, 3 : a1, 9 : a1 a2":       {"a2 has gone down 3 times in 5 minutes"},
+		"0 : a1 a2, 1 : a1 a3, 2 : a1 a4, 3 : a1 a5, 13 : a1 a5":                   {},
+		"0 : a1 a2, 1 : a1 a3, 2 : a1 a4, 12 : a1 a5":                              {},
 		"0 a2: a1 a2, 1 : a1, 1 a2: a1 a2, 2 : a1, 2 a2: a1 a2, 3 : a1, 3 : a1 a2": {},
 		"0 : a1, 1 : a1 x1, 1 : a1, 2 : a1 x1, 2 : a1, 3 : a1 x1, 3 : a1":          {},
 	} {
 		r, at := replay(t, strings.Split(steps, ", "))
 		require.Equal(t, want, texts(Find(Cluster{Gone: r.Gone(at), Crashes: r.Crashes(at)})), steps)
+	}
+}
+
+func TestStoppedApplicationIsTheSameIncidentForAllWatchers(t *testing.T) {
+	for _, host := range []string{"@h", "@listed"} {
+		find := func(steps string) Problem {
+			r, at := replay(t, strings.Split(strings.ReplaceAll(steps, "@", host), ", "))
+			found := Find(Cluster{Gone: r.Gone(at)})
+			require.Len(t, found, 1)
+			return found[0]
+		}
+		early := find("0 a1: a1 a2@ a3@, 1 a2@ a3@: a2@ a3@, 2 : , 3 : ")
+		late := find("1 a2@ a3@: a2@ a3@, 2 : , 3 : ")
+		require.Equal(t, early.ids(), late.ids())
+		require.Equal(t, early.Nodes, late.Nodes, "the label of the alert")
+	}
+}
+
+func TestRegularJobIsNoCrashLoop(t *testing.T) {
+	r, at := replay(t, strings.Split("0 : a1, 1 : a1 a9@early, 2 : a1, 6 : a1 a9@early, 7 : a1, 11 : a1 a9@early, 12 : a1", ", "))
+	require.Empty(t, r.Crashes(at))
+}
+
+func TestCrashLoopLastsWhileTheNodeIsDownUnlessDismissed(t *testing.T) {
+	r, at := replay(t, strings.Split("0 : a1 a2, 1 : a1 a3, 2 : a1 a4, 3 : a1, 600 : a1", ", "))
+	require.Len(t, r.Crashes(at), 1)
+	require.True(t, r.Dismiss("a4"))
+	require.Empty(t, r.Crashes(at))
+}
+
+func TestUnreachableNodeIsReportedWithWhatIsKnown(t *testing.T) {
+	for _, tt := range []struct {
+		node      Node
+		noInspect bool
+		want      string
+	}{
+		{node: Node{Name: "10.0.0.7", HostOnly: true}, want: "bad: The node at 10.0.0.7 is missing"},
+		{node: Node{Name: "a@h", Away: time.Minute}, want: "bad: a@h is missing"},
+		{node: Node{Name: "a@h", Away: time.Minute}, noInspect: true, want: "warn: a@h is missing"},
+		{node: Node{Name: "a@h", Away: time.Minute, Refuses: true}, noInspect: true, want: "bad: a@h is missing"},
+		{node: Node{Name: "a@h", Away: deployTime}, noInspect: true, want: "bad: a@h is missing"},
+		{node: Node{Name: "a@h"}, noInspect: true, want: "bad: a@h is missing"},
+	} {
+		tt.node.Missing = "connection refused"
+		p := Find(Cluster{Nodes: []Node{tt.node}, NoInspect: tt.noInspect})[0]
+		assert.Equal(t, tt.want, p.Level+": "+p.Text)
 	}
 }

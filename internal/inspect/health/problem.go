@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"slices"
+	"time"
 )
 
 // The levels of problems.
@@ -89,6 +90,11 @@ func Kinds() (all []string) {
 	return all
 }
 
+// LocalKinds returns the kinds of problems that a Go node can find without inspecting other nodes.
+func LocalKinds() []string {
+	return []string{KindMissing, KindMinMembers, KindService, KindOverload, KindDiscovery, KindNoStrategy}
+}
+
 // Problem is a human-readable description of something that is wrong.
 type Problem struct {
 	Kind  string   `json:"kind"`
@@ -107,6 +113,11 @@ type Problem struct {
 	Sides [][]string `json:"sides,omitempty"` // the nodes on each side of a split, the smallest side first
 	Each  []Problem  `json:"each,omitempty"`  // the individual problems, if this one combines those of several nodes
 	Gone  bool       `json:"gone,omitempty"`  // the node is a former member; users can dismiss the problem
+
+	// Loop is the CrashLoop.Node of the loop that this problem is a part of, if any. Such a problem opens no incident of its own.
+	Loop string `json:"-"`
+
+	delay time.Duration // how long the problem must last before it opens an incident
 
 	many string // replaces Text in a merged problem, after the node names: "are overloaded"
 
@@ -241,7 +252,7 @@ func (v *view) answering(queries []Query) *view {
 
 // isOnShell reports whether a problem belongs to a remote shell or a script.
 func (v *view) isOnShell(p Problem) bool {
-	if len(p.Nodes) == 0 {
+	if len(p.Nodes) == 0 || p.Kind == KindCrashes { // a node in a crash loop may look like a shell each time that it boots
 		return false
 	}
 	n := v.byName[p.Nodes[0]]

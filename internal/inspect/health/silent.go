@@ -20,6 +20,7 @@ func silent(v *view, n *Node) []Problem {
 		many:  "are connected, but don't answer",
 		Note:  "not responding",
 		Why:   why,
+		Loop:  v.loopOf(n.Name),
 		Fix:   "Check its host. If the node doesn't recover, restart it.",
 	}}
 }

@@ -18,6 +18,8 @@ func (r *Membership) sortOutVisitors(now time.Time) {
 			m.visitor = true
 		case m.node.Named, m.node.isGo(): // a Go program that has finished shuts down cleanly, so it needs no exception
 			m.visitor = false
+		case m.node.ByHost && !r.mayVisitHost(m):
+			m.visitor = false
 		case m.applications == nil:
 			m.visitor = m.isShell(hasApplications)
 		case m.visitor:
@@ -27,6 +29,30 @@ func (r *Membership) sortOutVisitors(now time.Time) {
 	for _, m := range r.present {
 		m.mayBoot = m.visitor && r.mayBoot(m)
 	}
+}
+
+// mayVisitHost reports whether another member explains why discovery lists m's host, so that m may be its shell or its job.
+func (r *Membership) mayVisitHost(m *member) bool {
+	_, host := parts(m.node.Name)
+	mayVisit := false
+	for other := range r.all {
+		if other == m || other.visitor {
+			continue
+		}
+		if other.role == m.role && other.applications != nil { // m is a replica
+			return false
+		}
+		if _, otherHost := parts(other.node.Name); otherHost != host || other.role == m.role {
+			continue
+		}
+		if other.node.Name == r.Self {
+			continue
+		}
+		if m.applications == nil || m.application == other.application {
+			mayVisit = true
+		}
+	}
+	return mayVisit
 }
 
 // isShell reports whether a node that runs no application is a visitor. In a cluster without applications, only those that
@@ -59,7 +85,7 @@ func (r *Membership) isListedInFull(app application) bool {
 		if m.application != app || m.visitor || m.excused {
 			continue
 		}
-		if !m.node.Named {
+		if !m.isNamed() {
 			return false
 		}
 		named++

@@ -19,11 +19,7 @@ import (
 
 // pulse updates the list of members, and runs pulseQueries on each of them.
 func (s *Survey) pulse(ctx context.Context) {
-	peers := append(s.cfg.Node.Nodes(), node.Peer{Name: s.cfg.Node.Name()}) // include our own node: its services can get stuck
-	if s.cfg.Seed != "" {
-		peers = s.queryGateway(ctx)
-	}
-	others := s.update(peers)
+	others := s.update(s.findPeers(ctx))
 	pace.Each(len(others), maxConcurrent, func(i int) {
 		if name := others[i]; s.openRoute(ctx, name) {
 			s.queryPulse(ctx, name, s.routeTo(name))
@@ -43,6 +39,18 @@ func (s *Survey) pulse(ctx context.Context) {
 	}
 	s.gaps.Update(peerNodes, health.TopologiesOf(all))
 	s.history.Forget(s.lastPulse)
+}
+
+// findPeers returns the nodes to inspect, or nil if no gateway responds.
+func (s *Survey) findPeers(ctx context.Context) []node.Peer {
+	self := node.Peer{Name: s.cfg.Node.Name()} // our own services can get stuck too
+	switch {
+	case s.cfg.NoInspect:
+		return []node.Peer{self}
+	case s.cfg.Seed != "":
+		return s.queryGateway(ctx)
+	}
+	return append(s.cfg.Node.Nodes(), self)
 }
 
 // queryGateway returns the gateway and its peers. If the gateway fails, another member takes over. The result is nil if
@@ -151,7 +159,8 @@ func (s *Survey) updateMembership() {
 	discovery := s.cfg.Node.Discovery().(*engine.Engine)
 	var visible []*health.Node
 	for _, n := range s.nodes {
-		n.Named = discovery.WasNamed(n.Name) || discovery.WasFoundByHost(n.Name)
+		n.Named = discovery.WasNamed(n.Name)
+		n.ByHost = discovery.WasFoundByHost(n.Name)
 		if !n.Hidden {
 			visible = append(visible, &n.Node)
 		}

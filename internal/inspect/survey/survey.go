@@ -33,6 +33,9 @@ type Config struct {
 	// the gateway fails, one of those peers takes over. If Seed is empty, Node queries its own peers directly.
 	Seed string
 
+	// NoInspect limits the survey to Node itself, so that no query is sent to another node. Seed must then be empty.
+	NoInspect bool
+
 	// NoTrace turns off the counting of logged errors, which uses a trace session.
 	NoTrace bool
 
@@ -299,7 +302,7 @@ func (s *Survey) Cluster() (health.Cluster, []health.Change, time.Time) {
 	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := health.Cluster{Gone: s.membership.Gone(now), Crashes: s.membership.Crashes(now), Gaps: s.gaps.Gaps()}
+	c := health.Cluster{Gone: s.membership.Gone(now), Crashes: s.membership.Crashes(now), Gaps: s.gaps.Gaps(), NoInspect: s.cfg.NoInspect}
 	for _, name := range slices.Sorted(maps.Keys(s.nodes)) {
 		n := s.nodes[name].Node
 		n.Temporary = s.membership.IsTemporary(name)

@@ -62,7 +62,7 @@ function ring(all, cluster, selected, width) {
       if (all[i].status !== "up" || all[j].status !== "up" || all[i].kind === "hidden" || all[j].kind === "hidden") continue
       const line = `M${at(spots[i])}L${at(spots[j])}`
       if (apart(all[i].node, all[j].node)) broken += line
-      else mesh += line
+      else if (!cluster.no_inspect || all[i].kind === "self" || all[j].kind === "self") mesh += line
     }
   }
   return [shape("svg", { class: "ring", viewBox: `0 0 ${width} ${height}`, width, height, role: "presentation" },

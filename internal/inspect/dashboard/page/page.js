@@ -142,7 +142,8 @@ function showInside(now) {
 // problems returns a link for each problem, the worst first.
 function problems(now) {
   const notChecked = cluster.not_checked && element("p", { class: "soft" }, cluster.not_checked)
-  if (cluster.problems.length === 0) {
+  const notice = cluster.no_inspect ? [element("div", { class: "well asking" }, element("b", {}, "Other nodes aren't inspected"), element("p", {}, cluster.checked), notChecked)] : []
+  if (cluster.problems.length === 0 && !cluster.no_inspect) {
     const done = cluster.checked?.includes("Checked: ")
     return [element("div", { class: done ? "well" : "well asking" }, element("b", {}, done ? "No problem found" : "Checking the nodes"), element("p", {}, cluster.checked ?? ""), notChecked)]
   }
@@ -151,7 +152,8 @@ function problems(now) {
     "aria-current": p.kind === now.kind && (!now.node || p.nodes.includes(now.node)) && "true",
   }, p.text))
   const more = links.splice(listed)
-  return more.length > 0 ? [...links, element("details", {}, element("summary", {}, `${more.length} more`), ...more)] : links
+  if (more.length > 0) links.push(element("details", {}, element("summary", {}, `${more.length} more`), ...more))
+  return [...links, ...notice]
 }
 
 // list shows the nodes, their charts, and the table of statistics.
@@ -173,7 +175,7 @@ function row(m) {
   const name = element("th", { scope: "row" }, link(m.node))
   if (m.status !== "up") return element("tr", {}, name, element("td", { colspan: 8, class: "reason" }, `not connected${m.last_error ? ": " + m.last_error : ""}`))
   const f = m.figures
-  if (!f) return element("tr", {}, name, element("td", { colspan: 8, class: "soft" }, m.kind === "self" ? "this node" : m.kind === "hidden" ? "hidden, not checked" : "no data"))
+  if (!f) return element("tr", {}, name, element("td", { colspan: 8, class: "soft" }, m.kind === "self" ? "this node" : m.kind === "hidden" ? "hidden, not checked" : cluster.no_inspect ? "not inspected" : "no data"))
   const age = duration((Date.parse(cluster.time) - Date.parse(f.started)) / 1000)
   return element("tr", {}, name, ...columns.map(([, value, format]) => element("td", {}, value(f) === undefined ? "" : format(value(f)))),
     element("td", {}, f.version ?? ""), element("td", {}, age))
