@@ -221,7 +221,7 @@ func (c *converter) option(key string, value elixir.Value) {
 func (c *converter) write(option, text string, value elixir.Value) {
 	if env := oneLine(envOf(value)); env != "" {
 		c.notef("topologies.%s.%s: using the default value: change it if your Elixir nodes set %s", c.name, option, env)
-		text += " # unless " + env + " is set"
+		text += " # change this if your Elixir nodes set " + env
 	}
 	fmt.Fprintf(&c.out, "    %s: %s\n", option, text)
 }
