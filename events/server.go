@@ -25,6 +25,10 @@ import (
 // subscriptions ends, when this node has restarted, or after 20 minutes without a connection. Until it has started, an
 // event that is in transit when the connection breaks can be lost. Subscriptions on a visitor node (see [Visitors]) or on
 // a C or Java node end with its connection.
+//
+// If somebody kills the relay, it is replaced, and events can repeat. Nodes that run Go, C or Java have no relay, so they can
+// lose an event that is in transit. A subscriber must wait while its own node has no name, as in mix test, because
+// monitoring the server would raise an error.
 func NewServer(hub *Hub) gen.ProcessFactory {
 	return func() gen.ProcessBehavior { return &server{hub: hub} }
 }

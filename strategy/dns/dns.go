@@ -12,6 +12,9 @@
 //
 // If a lookup fails, the previously discovered nodes are kept, and any nodes from the successful lookups are
 // added. A name that does not exist or has no records counts as a failure.
+//
+// Some servers return only a subset of the records in each response: AWS Cloud Map returns at most eight. Leave pruning
+// off with such a server.
 package dns
 
 import (

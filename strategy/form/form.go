@@ -11,7 +11,9 @@
 // healthy nodes if any pair fails to connect (prevent_overlapping_partitions). When that setting is on, the
 // rules therefore join two clusters only after successfully probing every pair, and then connect all pairs at
 // once. A probe briefly opens a hidden connection, which global ignores.
-// The connections between nodes are never closed, except for those that a probe has opened.
+// The connections between nodes are never closed, except for those that a probe has opened. Such a connection must close
+// even if the application has begun to use it, because it can't become visible. The probing node first waits up to five
+// seconds for the replies to its own calls, unless it uses TLS or has more than 100,000 processes.
 //
 // Special cases are handled as follows:
 //
@@ -19,7 +21,7 @@
 //     and they are connected as soon as a port responds. If one node rejects the other, the delay between attempts
 //     doubles up to 5 minutes.
 //   - Nodes that are shutting down, are hidden, or were started with -connect_all false are left alone. [Rules.Skipped]
-//     lists every node that is left out, with the reason.
+//     lists every node that is left out, with the reason. That flag also causes a warning, unless the node is excluded.
 //   - If a machine fails and its node restarts elsewhere, the node is connected once the others have noticed the
 //     failure, which takes up to net_ticktime.
 //   - Healing a partition takes longer if the network failed while global was still synchronizing new connections.
@@ -27,7 +29,8 @@
 //   - Each pair is connected explicitly, so nodes may set dist_auto_connect to never or once.
 //   - A node that is in two topologies belongs to the first one.
 //   - Nodes in different topologies are not connected, unless Erlang has already connected those topologies. A node then
-//     joins the combined cluster. Two nodes that are listed only by topologies without Form are never connected.
+//     joins the combined cluster. Two nodes that are listed only by topologies without Form are never connected. A join
+//     that would connect such nodes, or further topologies, is refused with a warning.
 package form
 
 import (

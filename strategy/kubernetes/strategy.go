@@ -53,7 +53,8 @@ type Strategy struct {
 	// cluster, the namespace in the kubeconfig.
 	Namespace string `config:"namespace,kubernetes_namespace" default:"(the pod's namespace, or from the kubeconfig)"`
 
-	// Lookup is the kind of object to watch. If empty, LookupEndpointSlices is used.
+	// Lookup is the kind of object to watch. If empty, LookupEndpointSlices is used. To keep using a Role that was
+	// written for libcluster, choose the resource that the Role allows, and make sure that it allows watch.
 	Lookup Lookup `config:"lookup,kubernetes_ip_lookup_mode" default:"endpointslices" oneof:"endpointslices endpoints pods"`
 
 	// Mode is the format of the host part of node names. If empty, ModeIP is used.
