@@ -67,23 +67,23 @@ func healthFindings(c health.Cluster) []Finding {
 	}
 	queried := c // the other nodes have a finding above, whose reason would be repeated for each area
 	queried.Nodes = slices.DeleteFunc(slices.Clone(c.Nodes), func(n health.Node) bool { return hasFailed(&n) })
-	checked, notChecked := health.Checked(queried)
+	extent := health.ExtentOf(queried)
 	if len(found) == 0 {
-		found = append(found, summary(checked))
+		found = append(found, summary(extent))
 	} else if foreign := nodesWhere(c, hasNoStatistics); foreign != "" { // the summary would have mentioned them
 		found = append(found, note("health", foreign, health.KindUnchecked,
 			"not checked, because only Erlang nodes, and Go nodes built with package daemon, report their health"))
 	}
-	if notChecked != "" {
-		found = append(found, note("health", "", health.KindUnchecked, notChecked))
+	if extent.NotChecked != "" {
+		found = append(found, note("health", "", health.KindUnchecked, extent.NotChecked))
 	}
 	return found
 }
 
 // summary returns the finding for a cluster without problems. It is only ok if something was checked.
-func summary(checked string) Finding {
-	text := checked + " Finished at " + time.Now().UTC().Format(time.TimeOnly) + " UTC."
-	if !strings.Contains(checked, "Checked: ") {
+func summary(extent health.Extent) Finding {
+	text := extent.Checked + " Finished at " + time.Now().UTC().Format(time.TimeOnly) + " UTC."
+	if len(extent.Areas) == 0 {
 		return note("health", "", health.KindUnchecked, text)
 	}
 	return ok("health", "", text)

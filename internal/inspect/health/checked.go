@@ -107,9 +107,23 @@ func (n *Node) isReachable() bool {
 // Checked returns a sentence that lists what was checked on all nodes, and text that lists what wasn't, or can't be judged
 // yet. notChecked is empty if nothing was left out.
 func Checked(c Cluster) (checked, notChecked string) {
+	e := ExtentOf(c)
+	return e.Checked, e.NotChecked
+}
+
+// Extent describes how much of a cluster was checked.
+type Extent struct {
+	Areas               []string // what was checked on all nodes
+	Checked, NotChecked string   // the results of [Checked]
+}
+
+// ExtentOf returns how much of c was checked.
+func ExtentOf(c Cluster) Extent {
 	if c.NoInspect {
-		return "This node only checks itself, its discovery and its own connections.",
-			"Not checked: other nodes aren't inspected, because no_inspect is set."
+		return Extent{
+			Checked:    "This node only checks itself, its discovery and its own connections.",
+			NotChecked: "Not checked: other nodes aren't inspected, because no_inspect is set.",
+		}
 	}
 	v := newView(c)
 	early := excused(c)
@@ -119,7 +133,7 @@ func Checked(c Cluster) (checked, notChecked string) {
 		isEarly := slices.ContainsFunc(early, func(p Problem) bool { return slices.Contains(r.kinds, p.Kind) })
 		switch {
 		case covered.isPending:
-			return "The nodes are responding, and are still being checked.", ""
+			return Extent{Checked: "The nodes are responding, and are still being checked."}
 		case covered.lacking != nil:
 			gaps = append(gaps, r.area+" on "+list(covered.lacking)+" ("+covered.reason+")")
 		case covered.nodes > 0 && !isEarly:
@@ -137,7 +151,7 @@ func Checked(c Cluster) (checked, notChecked string) {
 		}
 		sentences = append(sentences, "Too early to judge, because nodes have started recently: "+strings.Join(texts, "; ")+".")
 	}
-	return Printable(v.summary(done)), Printable(strings.Join(sentences, " "))
+	return Extent{Areas: done, Checked: Printable(v.summary(done)), NotChecked: Printable(strings.Join(sentences, " "))}
 }
 
 // coverage describes how completely a rule has checked the nodes that it applies to.
