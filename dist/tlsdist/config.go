@@ -22,7 +22,7 @@ import (
 	"gonode/internal/util/input"
 )
 
-// Config specifies a node's certificate files. If no file is set, the node does not use TLS.
+// Config specifies a node's certificate files. If neither a file nor Like is set, the node does not use TLS.
 type Config struct {
 	// CertFile is the path of a PEM file with this node's certificate, followed by any intermediate
 	// certificates. Without it, the node can connect only to nodes that do not require a client certificate,
@@ -45,6 +45,10 @@ type Config struct {
 	// PlainNodes are [path.Match] patterns, such as "old@*", for the names of nodes that do not use TLS.
 	// Connections to and from these nodes are not encrypted.
 	PlainNodes []string
+
+	// Like, if not nil, turns TLS on with the options and defaults of an Erlang node. It cannot be combined with
+	// CertFile, KeyFile or CAFile. Package daemon sets it for the child of a node that uses TLS.
+	Like *ErlangNode
 }
 
 // TLS encrypts connections using the certificates from a [Config]. A nil *TLS is valid, and leaves
@@ -70,10 +74,10 @@ type role struct {
 	leaf        *x509.Certificate // nil if there is no certificate
 }
 
-// New loads the files in cfg for the node with the given name. If cfg specifies no files, it returns nil and
+// New loads the files in cfg for the node with the given name. If cfg leaves TLS off, it returns nil and
 // no error. A nil logger discards all messages.
 func New(cfg Config, name string, log *slog.Logger) (*TLS, error) {
-	if cfg.CertFile+cfg.KeyFile+cfg.CAFile+cfg.OptFile == "" {
+	if cfg.CertFile+cfg.KeyFile+cfg.CAFile+cfg.OptFile == "" && cfg.Like == nil {
 		return nil, nil
 	}
 	for _, pattern := range cfg.PlainNodes {
@@ -199,7 +203,7 @@ func (t *TLS) load() (*identity, error) {
 
 // options returns the options for outgoing and for incoming connections.
 func (c Config) options(read func(string) ([]byte, error)) (client, server options, err error) {
-	if c.OptFile == "" {
+	if c.OptFile == "" && c.Like == nil {
 		o := defaults()
 		o.certfile = c.CertFile
 		o.keyfile = c.KeyFile
@@ -212,9 +216,13 @@ func (c Config) options(read func(string) ([]byte, error)) (client, server optio
 	if c.CertFile+c.KeyFile+c.CAFile != "" {
 		return client, server, errors.New("configure either an options file or certificate, key and CA files, but not both")
 	}
+	client, server, err = c.Like.defaultRoles(c.OptFile != "")
+	if err != nil || c.OptFile == "" {
+		return client, server, err
+	}
 	text, err := read(c.OptFile)
 	if err == nil {
-		client, server, err = parseOptions(text)
+		client, server, err = addOptions(text, client, server)
 	}
 	if err != nil {
 		err = fmt.Errorf("%s: %w", c.OptFile, err)

@@ -40,11 +40,9 @@ func defaults() options { return options{depth: 10} }
 // errForm is the error for an options file that doesn't have the structure shown in Erlang's documentation.
 var errForm = errors.New("want [{server, [{certfile, \"...\"}, ...]}, {client, [...]}]")
 
-// parseOptions parses a file for Erlang's -ssl_dist_optfile. An invalid option results in an *input.LineError.
-func parseOptions(data []byte) (client, server options, err error) {
-	client = defaults()
-	client.verify = true
-	server = defaults()
+// addOptions parses a file for Erlang's -ssl_dist_optfile, and returns client and server with the file's options
+// added. An invalid option results in an *input.LineError.
+func addOptions(data []byte, client, server options) (options, options, error) {
 	text := evaluate(decode(data))
 	term, err := etf.ParseText(text)
 	if wrong, ok := errors.AsType[*etf.SyntaxError](err); ok {
