@@ -87,6 +87,9 @@ type Options struct {
 // start a copy of itself as epmd. The environment variable GONODE_PARENT holds the name of the parent's node. Log messages
 // go to the parent's logger, with the program's name in the :program metadata. Debug messages are sent only with
 // --log-level debug. See docs/mix.md and docs/erlang.md.
+//
+// A child uses its parent's TLS options, unless it is configured with TLS files of its own. If it can't honor them, it
+// logs a warning and has no other connection than the one to its parent.
 func Main(o Options) {
 	signal.Ignore(syscall.SIGPIPE)
 	supervisor := parent.Adopt()

@@ -1,12 +1,12 @@
 package service
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os"
 	"time"
 
+	"gonode/daemon/internal/proctable"
 	"gonode/internal/util/pace"
 )
 
@@ -26,18 +26,18 @@ type portWithoutInput struct {
 // findPortWithoutInput returns the port in which this program runs, or nil if it doesn't run in such a port. It reads
 // /proc, so it finds none on other systems than Linux.
 func findPortWithoutInput() *portWithoutInput {
-	port, ok := sessionLeader()
-	if !ok || !isErlChildSetup(port.parent) {
+	port, ok := proctable.Port()
+	if !ok {
 		return nil
 	}
-	if !os.SameFile(descriptor(port.pid, 0), descriptor(port.parent, 0)) {
+	if !os.SameFile(descriptor(port.PID, 0), descriptor(port.Parent, 0)) {
 		return nil
 	}
 	// The pipes to the node are standard output or, with nouse_stdio, descriptors 3 and 4. A command that has redirected
 	// them, as in "nohup program > log", is meant to run on its own.
 	for _, fd := range []int{1, 3, 4} {
-		if info := descriptor(port.pid, fd); info != nil && info.Mode()&os.ModeNamedPipe != 0 {
-			return &portWithoutInput{helper: port.parent}
+		if info := descriptor(port.PID, fd); info != nil && info.Mode()&os.ModeNamedPipe != 0 {
+			return &portWithoutInput{helper: port.Parent}
 		}
 	}
 	return nil
@@ -47,47 +47,15 @@ func findPortWithoutInput() *portWithoutInput {
 // exits and leaves this program running in the background.
 func (p *portWithoutInput) awaitNodeExit(ctx context.Context) bool {
 	for pace.Sleep(ctx, portPause) {
-		port, ok := sessionLeader()
+		port, ok := proctable.SessionLeader()
 		if !ok {
 			return false
 		}
-		if port.parent != p.helper {
+		if port.Parent != p.helper {
 			return true
 		}
 	}
 	return false
-}
-
-// osProcess is an entry in the process table.
-type osProcess struct{ pid, parent, session int }
-
-// sessionLeader returns the leader of this process's session, provided that it is this process or an ancestor.
-func sessionLeader() (osProcess, bool) {
-	self, ok := readProcess(os.Getpid())
-	for p := self; ok && p.session == self.session; p, ok = readProcess(p.parent) {
-		if p.pid == p.session {
-			return p, true
-		}
-	}
-	return osProcess{}, false
-}
-
-func readProcess(pid int) (osProcess, bool) {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return osProcess{}, false
-	}
-	afterName := stat[bytes.LastIndexByte(stat, ')')+1:]
-	p := osProcess{pid: pid}
-	var state, group string
-	_, err = fmt.Sscan(string(afterName), &state, &p.parent, &group, &p.session)
-	return p, err == nil
-}
-
-// isErlChildSetup searches the whole command line, because a loader or an emulator may come first.
-func isErlChildSetup(pid int) bool {
-	line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
-	return bytes.Contains(line, []byte("erl_child_setup\x00"))
 }
 
 // descriptor describes an open file of a process. It returns nil if the file isn't open or may not be inspected.

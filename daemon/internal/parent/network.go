@@ -17,6 +17,9 @@ import (
 // lookupTime is the DNS timeout, so that an unresolvable host name doesn't delay startup for long.
 const lookupTime = 2 * time.Second
 
+// epmdTime limits a query to epmd for a node that the parent's module has found. A firewall may drop such queries.
+const epmdTime = time.Second
+
 const loopbackOnly = "127.0.0.1:0"
 
 // Configure adapts cfg to the parent's settings. It overrides the name and the cookie, even if the program has set them.
@@ -35,7 +38,7 @@ func (p *Parent) Configure(ctx context.Context, cfg *node.Config) {
 	if !registered && p.port != "" { // without epmd, all nodes in the cluster use the same port
 		cfg.EPMD = epmd.None
 		if cfg.Resolve == nil {
-			cfg.Resolve = resolveToPort(p.port)
+			cfg.Resolve = p.resolveWithoutEPMD
 		}
 	}
 	if p.loopbackPort == "" {
@@ -43,8 +46,9 @@ func (p *Parent) Configure(ctx context.Context, cfg *node.Config) {
 	}
 
 	if cfg.Resolve == nil {
-		cfg.Resolve = node.ResolveEPMD(client)
+		cfg.Resolve = p.resolveWithEPMD(client)
 	}
+	p.inheritTLS(cfg)
 	hosts := &hostname.Resolver{Logger: cfg.Logger}
 	p.routeOverLoopback(cfg, hosts)
 	if !registered {
@@ -60,11 +64,30 @@ func (p *Parent) Configure(ctx context.Context, cfg *node.Config) {
 	}
 }
 
-// resolveToPort returns a resolver for nodes that all listen on one port.
-func resolveToPort(port string) node.Resolver {
-	return func(_ context.Context, name string) (string, error) {
-		_, host, err := dist.ParseName(name)
-		return net.JoinHostPort(host, port), err
+// resolveWithoutEPMD assumes that a node listens on the same port as the parent, unless the parent's epmd module finds it.
+func (p *Parent) resolveWithoutEPMD(ctx context.Context, name string) (string, error) {
+	if address, ok := p.askEPMDModule(ctx, name); ok {
+		return address, nil
+	}
+	_, host, err := dist.ParseName(name)
+	return net.JoinHostPort(host, p.port), err
+}
+
+// resolveWithEPMD returns a resolver that uses both epmd and the parent's epmd module. A registration takes precedence,
+// because most modules compute a port for any name, even that of a node outside their cluster.
+func (p *Parent) resolveWithEPMD(client epmd.Client) node.Resolver {
+	askEPMD := node.ResolveEPMD(client)
+	return func(ctx context.Context, name string) (string, error) {
+		computed, ok := p.askEPMDModule(ctx, name)
+		if !ok {
+			return askEPMD(ctx, name)
+		}
+		ctx, cancel := context.WithTimeout(ctx, epmdTime)
+		defer cancel()
+		if registered, err := askEPMD(ctx, name); err == nil {
+			return registered, nil
+		}
+		return computed, nil
 	}
 }
 

@@ -22,6 +22,7 @@ import (
 	"os"
 	"os/signal"
 	"strings"
+	"sync/atomic"
 	"syscall"
 
 	"ergo.services/ergo/gen"
@@ -37,6 +38,7 @@ const (
 	processVariable  = "GONODE_PARENT_PROCESS"  // the registered name of the process that owns the Erlang port
 	portVariable     = "GONODE_PARENT_PORT"     // the parent node's distribution port, if it listens
 	loopbackVariable = "GONODE_PARENT_LOOPBACK" // the loopback TCP port that the parent opened for this program
+	flagsVariable    = "GONODE_PARENT_FLAGS"    // the parent node's -proto_dist and TLS flags, one word on each line
 )
 
 // Parent is the Erlang or Elixir process that has started this program.
@@ -45,9 +47,11 @@ type Parent struct {
 	port         string
 	loopbackPort string
 	name, cookie string // this node's identity
+	flags        erlFlags
 
-	stop context.CancelCauseFunc // set by Watch
-	box  *node.Mailbox           // set by Join
+	stop       context.CancelCauseFunc    // set by Watch
+	box        *node.Mailbox              // set by Join
+	epmdModule atomic.Pointer[epmdModule] // set by Join
 }
 
 // Adopt returns the program's parent, or nil if the program is not a child. In a child, it unsets the environment variables
@@ -63,6 +67,7 @@ func Adopt() *Parent {
 		loopbackPort: os.Getenv(loopbackVariable),
 		name:         os.Getenv("GONODE_NAME"),
 		cookie:       os.Getenv("GONODE_COOKIE"),
+		flags:        readFlags(),
 	}
 	for _, pair := range os.Environ() {
 		if name, _, _ := strings.Cut(pair, "="); isForParent(name) {
@@ -100,6 +105,7 @@ func (p *Parent) Watch(stdin io.Reader) context.Context {
 
 // Join waits until n is connected to the parent, and then sends the parent the "started" message.
 func (p *Parent) Join(ctx context.Context, n *node.Node) (err error) {
+	p.epmdModule.Store(p.newEPMDModule(n))
 	if err := p.connect(ctx, n); err != nil {
 		return fmt.Errorf("join the parent: %w", err)
 	}

@@ -1,0 +1,95 @@
+package parent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+
+	"gonode/dist/tlsdist"
+	"gonode/epmd"
+	"gonode/node"
+)
+
+// inheritTLS gives the node its parent's TLS options, unless the program has its own. If the node can't honor them, it
+// is isolated, because it would otherwise admit nodes that its parent refuses.
+func (p *Parent) inheritTLS(cfg *node.Config) {
+	if !strings.Contains(p.flags.first("-proto_dist"), "tls") {
+		return
+	}
+	optfile := p.flags.first("-ssl_dist_optfile")
+	if hasOwnTLS(cfg.TLS, optfile) {
+		return
+	}
+	cfg.TLS.OptFile = optfile
+	cfg.TLS.Like = &tlsdist.ErlangNode{Options: p.flags["-ssl_dist_opt"], BeforeOTP26: isBeforeOTP26(os.Getenv("BINDIR"))}
+	if _, err := tlsdist.New(cfg.TLS, cfg.Name, nil); err != nil {
+		cmp.Or(cfg.Logger, slog.Default()).Warn("can't use the parent's TLS options; connecting only to the parent", "error", err,
+			"hint", "in the child's env option, set GONODE_TLS_OPTFILE to a file with options that gonode supports")
+		isolate(cfg)
+	}
+}
+
+// hasOwnTLS reports whether cfg has other files than the parent's options file, which the parent itself configures.
+func hasOwnTLS(cfg tlsdist.Config, parentFile string) bool {
+	if cfg.CertFile+cfg.KeyFile+cfg.CAFile != "" {
+		return true
+	}
+	return cfg.OptFile != "" && absolute(cfg.OptFile) != absolute(parentFile)
+}
+
+func absolute(path string) string {
+	abs, _ := filepath.Abs(path)
+	return cmp.Or(abs, path)
+}
+
+// isBeforeOTP26 reads the runtime's version from the directory that erl exports as BINDIR, such as erts-13.2/bin. An
+// unknown version counts as a later one, whose defaults are stricter.
+func isBeforeOTP26(bindir string) bool {
+	const ertsOfOTP26 = 14
+	var erts int
+	_, err := fmt.Sscanf(filepath.Base(filepath.Dir(bindir)), "erts-%d", &erts)
+	return err == nil && erts < ertsOfOTP26
+}
+
+var errIsolated = errors.New("this program connects only to its parent, because it can't use the parent's TLS options")
+
+// isolate keeps the node from accepting and opening connections. routeOverLoopback then adds the one to the parent.
+func isolate(cfg *node.Config) {
+	if cfg.Listener != nil {
+		cfg.Listener.Close()
+	}
+	cfg.Listener = &noListener{closed: make(chan struct{})}
+	cfg.TLS = tlsdist.Config{}
+	cfg.EPMD = epmd.None
+	cfg.MeshInterval = -1
+	cfg.Resolve = func(context.Context, string) (string, error) { return "", errIsolated }
+	cfg.Dial = func(context.Context, string) (net.Conn, error) { return nil, errIsolated }
+}
+
+// noListener is a net.Listener without a socket.
+type noListener struct {
+	once   sync.Once
+	closed chan struct{}
+}
+
+// Accept waits until the listener is closed.
+func (l *noListener) Accept() (net.Conn, error) {
+	<-l.closed
+	return nil, net.ErrClosed
+}
+
+// Close implements net.Listener.
+func (l *noListener) Close() error {
+	l.once.Do(func() { close(l.closed) })
+	return nil
+}
+
+// Addr returns an address with port 0.
+func (l *noListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }

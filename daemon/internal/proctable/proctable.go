@@ -1,0 +1,71 @@
+// Package proctable finds the Erlang port in which this program runs. It reads /proc, so it finds nothing on other systems
+// than Linux.
+package proctable
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+)
+
+// Process is an entry in the process table.
+type Process struct{ PID, Parent, session int }
+
+// Port returns the process of the Erlang port in which this program runs: the program itself, or a wrapper. Its parent
+// is the node's helper erl_child_setup, which starts each port as the leader of a new session.
+func Port() (Process, bool) {
+	port, ok := SessionLeader()
+	if !ok {
+		return Process{}, false
+	}
+	// Search all arguments, because a loader or an emulator may come first.
+	isHelper := func(arg string) bool { return strings.HasSuffix(arg, "erl_child_setup") }
+	return port, slices.ContainsFunc(commandLine(port.Parent), isHelper)
+}
+
+// NodeCommandLine returns the command line of the node that runs this program as a port, or nil. It includes the flags
+// from vm.args and ERL_FLAGS.
+func NodeCommandLine() []string {
+	port, ok := Port()
+	if !ok {
+		return nil
+	}
+	helper, ok := read(port.Parent)
+	if !ok {
+		return nil
+	}
+	return commandLine(helper.Parent)
+}
+
+// SessionLeader returns the leader of this process's session, provided that it is this process or an ancestor.
+func SessionLeader() (Process, bool) {
+	self, ok := read(os.Getpid())
+	for p := self; ok && p.session == self.session; p, ok = read(p.Parent) {
+		if p.PID == p.session {
+			return p, true
+		}
+	}
+	return Process{}, false
+}
+
+func read(pid int) (Process, bool) {
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	if err != nil {
+		return Process{}, false
+	}
+	afterName := stat[bytes.LastIndexByte(stat, ')')+1:]
+	p := Process{PID: pid}
+	var state, group string
+	_, err = fmt.Sscan(string(afterName), &state, &p.Parent, &group, &p.session)
+	return p, err == nil
+}
+
+func commandLine(pid int) []string {
+	line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+	if err != nil {
+		return nil
+	}
+	return strings.Split(strings.TrimSuffix(string(line), "\x00"), "\x00")
+}
