@@ -68,6 +68,48 @@ func TestRebar3Example(t *testing.T) {
 	}
 }
 
+// TestReleaseUpgrade upgrades a running release from an earlier copy of gonode_child.erl, and then once more with the
+// instructions that docs/erlang.md suggests.
+func TestReleaseUpgrade(t *testing.T) {
+	needs.Rebar(t)
+	t.Parallel()
+	p := copyRebarExample(t, harness.Newest(t)[0])
+	current := p.read("src/gonode_child.erl")
+	p.write("src/gonode_child.erl", harness.ReadFile(t, releasedErlangChild))
+	script := buildRebarRelease(p)
+	r := startRebarRelease(p.c, script)
+	first := r.nextChild()
+	r.awaitFirstCall()
+	p.write("src/gonode_child.erl", current)
+
+	upgrade := func(from, to, instructions string) {
+		p.edit("rebar.config", regexp.QuoteMeta(from), to)
+		p.edit("src/shop.app.src", regexp.QuoteMeta(from), to)
+		p.write("_build/prod/lib/shop/ebin/shop.appup", fmt.Sprintf("{%q, [{%q, [%s]}], [{%[2]q, [%[3]s]}]}.", to, from, instructions))
+		p.run(fmt.Sprintf("rebar3 as prod do release, relup -n shop -v %s -u %s, tar", to, from))
+		p.run(fmt.Sprintf("cp _build/prod/rel/shop/shop-%s.tar.gz '%s/../releases/shop.tar.gz'", to, filepath.Dir(script)))
+		r.eval(fmt.Sprintf(`{ok, New} = release_handler:unpack_release("shop"), {ok, _, _} = release_handler:install_release(New),
+			ok = release_handler:make_permanent(New), ok = release_handler:remove_release(%q)`, from))
+	}
+	requireNextProgram := func(version string) {
+		path, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", r.nextChild()))
+		require.NoError(t, err)
+		require.Contains(t, path, "shop-"+version)
+		r.Prints("stock: serving")
+		r.eval(`{ok, 5} = shop:add("tea", 5)`)
+	}
+
+	upgrade("0.1.0", "0.2.0", "{update, gonode_child, {advanced, []}}")
+	r.eval(`{ok, 2} = shop:add("milk", 1)`)
+	require.True(t, isRunning(first))
+	r.callTrap("crash")
+	requireNextProgram("0.2.0")
+
+	upgrade("0.2.0", "0.3.0", `{apply, {supervisor, terminate_child, [shop_sup, stock]}},
+		{apply, {supervisor, restart_child, [shop_sup, stock]}}`)
+	requireNextProgram("0.3.0")
+}
+
 func TestErlangChildModulePassesDialyzer(t *testing.T) {
 	needs.Dialyzer(t)
 	t.Parallel()

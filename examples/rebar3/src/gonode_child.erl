@@ -7,13 +7,17 @@
 %% The program must call daemon.Main. It is a port, which carries its log and its exit status, and
 %% a hidden node, which the Go package daemon/internal/parent connects to this one.
 %%
-%% This process restarts the program itself, so crashes don't count toward the restart limit of
-%% its supervisor.
+%% The program is ready when Options.Start has returned and Options.Ready reports no error. If it
+%% exits three times before that, the start fails with Go's error. Afterwards, this process restarts
+%% it at most once a second, which doesn't count toward the restart limit of the supervisor.
+%%
+%% The program ignores SIGTERM, so it still serves the children that stop before it. It shuts down
+%% if the BEAM is killed. This module has been tested only on Linux.
 -module(gonode_child).
 -behaviour(gen_server).
 
 -export([child_spec/2, child_spec/3, node_name/1, start_link/3]).
--export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
+-export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2, code_change/3]).
 -export_type([options/0]).
 
 -include_lib("kernel/include/logger.hrl").
@@ -34,6 +38,8 @@
 -define(CONNECT_TIME, 60000).
 -define(EXIT_TIME, 1000).
 -define(PLAIN_DELAY, 500).
+-define(PAUSE_PER_LINE, 10).
+-define(MAX_PAUSE, 1100).
 
 %% One run of the program. The pid is the Go process that takes control messages.
 -record(run, {port :: port(),
@@ -41,6 +47,8 @@
               listener :: gen_tcp:socket(),
               pid :: pid() | undefined}).
 
+%% A release upgrade or downgrade passes this record between versions of the module, so its fields
+%% don't change. The process dictionary has the rest: app and quiet_at.
 -record(state, {program :: atom(),
                 path :: file:filename_all(),
                 options :: options(),
@@ -59,7 +67,8 @@
 child_spec(App, Program) ->
     child_spec(App, Program, #{}).
 
-%% Like child_spec/2, with arguments and environment variables for the program.
+%% Like child_spec/2, with arguments and environment variables for the program, such as
+%% #{args => ["--drain-time", "60s"], env => [{"NAME", "value"}]}.
 -spec child_spec(atom(), atom(), options()) -> supervisor:child_spec().
 child_spec(App, Program, Options) ->
     %% A supervisor builds all specifications first, so the node is named before any child starts.
@@ -85,7 +94,7 @@ start_link(App, Program, Options) ->
     ensure_distributed(),
     Path = filename:join(code:priv_dir(App), Program),
     State = #state{program = Program, path = Path, options = Options},
-    case gen_server:start_link({local, node_name(Program)}, ?MODULE, State, []) of
+    case gen_server:start_link({local, node_name(Program)}, ?MODULE, {App, State}, []) of
         {ok, Pid} -> await_ready(Pid);
         {error, Reason} -> {error, Reason}
     end.
@@ -114,8 +123,9 @@ ensure_distributed() ->
 
 %%% Callbacks
 
--spec init(#state{}) -> {ok, #state{}}.
-init(State) ->
+-spec init({atom(), #state{}}) -> {ok, #state{}}.
+init({App, State}) ->
+    put(app, App),
     process_flag(trap_exit, true),
     ok = net_kernel:monitor_nodes(true, [nodedown_reason, {node_type, hidden}]),
     {ok, State}.
@@ -138,6 +148,11 @@ terminate(_Reason, #state{run = #run{pid = Pid}} = State) when is_pid(Pid) ->
     await_exit(State#state{phase = stopping});
 terminate(_Reason, _State) ->
     ok. % a program that has not connected yet exits when its port closes
+
+%% The program keeps running. To switch to the new release's program, restart this child.
+-spec code_change(term(), #state{}, term()) -> {ok, #state{}}.
+code_change(_OldVersion, State, _Extra) ->
+    {ok, State}.
 
 await_exit(#state{run = undefined}) ->
     ok;
@@ -187,8 +202,23 @@ launch(#state{program = Program} = State) ->
             erlang:send_after(10, self(), launch),
             State;
         false ->
-            open(State#state{launched = erlang:monotonic_time(millisecond)})
+            open(State#state{path = find_program(State), launched = now_ms()})
     end.
+
+%% A release upgrade moves the application to another directory.
+find_program(#state{program = Program, path = LastPath}) ->
+    case code:priv_dir(app(get(app), LastPath)) of
+        {error, bad_name} -> LastPath;
+        Dir -> filename:join(Dir, Program)
+    end.
+
+%% Earlier versions of this module kept only the path, such as lib/shop-1.0/priv/stock.
+app(undefined, Path) ->
+    AppDir = filename:dirname(filename:dirname(Path)),
+    [Name | _Version] = string:split(filename:basename(AppDir), "-"),
+    list_to_atom(Name);
+app(App, _Path) ->
+    App.
 
 open(#state{program = Program, path = Path, options = Options} = State) ->
     Node = node_name(Program),
@@ -203,7 +233,7 @@ open(#state{program = Program, path = Path, options = Options} = State) ->
     catch
         error:Reason ->
             gen_tcp:close(Listener),
-            failed(io_lib:format("can't run ~ts: ~p", [Path, Reason]), State)
+            failed(io_lib:format("can't run ~ts: ~p~s", [Path, Reason, hint(Reason)]), State)
     end.
 
 os_pid(Port) ->
@@ -225,16 +255,32 @@ exited(Status, #state{run = #run{port = Port, listener = Listener}} = State) ->
         stopping when Status =:= 0; Status =:= unknown ->
             log_plain(State#state{run = undefined});
         _ ->
-            Lines = [explain(Status) | lists:reverse(State#state.plain)],
+            Lines = [explain(Status, State) | lists:reverse(State#state.plain)],
             failed(lists:join($\n, Lines), State#state{run = undefined, plain = []})
     end.
 
-explain(unknown) -> "the Go program has exited or disconnected";
-explain(not_connected) -> "the Go program didn't connect; does it call daemon.Main?";
-explain(Status) -> "the Go program exited with status " ++ integer_to_list(Status).
+explain(unknown, _State) ->
+    "the Go program has exited or disconnected";
+explain(not_connected, _State) ->
+    "the Go program didn't connect; does it call daemon.Main?";
+explain(Status, #state{run = #run{pid = undefined}, plain = []}) ->
+    io_lib:format("the Go program exited with status ~b~s", [Status, hint(Status)]);
+explain(Status, _State) ->
+    io_lib:format("the Go program exited with status ~b", [Status]).
+
+%% If exec fails, the exit status is the error number: 2 is ENOENT, and 8 is ENOEXEC.
+hint(2) -> "\nIs its dynamic loader missing? Build it on this system, or with CGO_ENABLED=0.";
+hint(8) -> "\nWas it built for another platform? Check GOOS and GOARCH.";
+hint(enoent) -> "\nCheck that the hook in rebar.config builds it into this application's priv.";
+hint(eacces) -> "\nIf it has lost its permissions, run chmod +x on it.";
+hint(_) -> "".
 
 failed(Text, State) ->
-    log(error, Text, State),
+    Next = await_logger(retry(Text, State)),
+    log(error, Text, Next),
+    Next.
+
+retry(Text, State) ->
     case State#state.phase of
         {starting, From, ?START_ATTEMPTS} ->
             gen_server:reply(From, {error, unicode:characters_to_binary(Text)}),
@@ -303,7 +349,26 @@ log_plain(#state{plain = Lines} = State) ->
     State#state{plain = []}.
 
 log(Level, Text, #state{program = Program}) ->
+    put(quiet_at, now_ms() + min(pause() + ?PAUSE_PER_LINE, ?MAX_PAUSE)),
     ?LOG(Level, "~ts: ~ts", [Program, Text], #{program => Program}).
+
+%% After a burst, logger drops all events for up to a second. The report of a failure therefore
+%% waits for a time that grows with the number of recent lines. The restart doesn't wait.
+await_logger(State) ->
+    receive
+        launch -> await_logger(handle(launch, State))
+    after pause() ->
+        State
+    end.
+
+pause() ->
+    case get(quiet_at) of
+        undefined -> 0;
+        Time -> max(Time - now_ms(), 0)
+    end.
+
+now_ms() ->
+    erlang:monotonic_time(millisecond).
 
 %%% The program's connection
 
@@ -340,10 +405,18 @@ environment(Node, Listener, Custom) ->
     Identity = [{"GONODE_NAME", atom_to_list(Node)},
                 {"GONODE_COOKIE", atom_to_list(erlang:get_cookie())},
                 {"GONODE_PARENT", atom_to_list(node())},
+                {"GONODE_PARENT_FLAGS", flags()},
                 {"GONODE_PARENT_PROCESS", atom_to_list(Node)},
                 {"GONODE_PARENT_LOOPBACK", integer_to_list(LoopbackPort)}],
     Network = lists:append([epmd_port(), cluster_port(), interface(), tick_time(), tls()]),
     maps:to_list(maps:from_list(Network ++ Custom ++ Identity)).
+
+%% The program takes its TLS options from these flags.
+flags() ->
+    Words = [["-" ++ atom_to_list(Flag) | Values]
+             || {Flag, Values} <- init:get_arguments(),
+                lists:member(Flag, [proto_dist, ssl_dist_opt, ssl_dist_optfile])],
+    lists:append(lists:join("\n", lists:append(Words))).
 
 epmd_port() ->
     case init:get_argument(epmd_port) of

@@ -5,6 +5,8 @@
 
 -spec start(application:start_type(), term()) -> supervisor:startlink_ret().
 start(_Type, _Args) ->
+    %% Without this, logger hides the Go program's messages of level info.
+    ok = logger:set_module_level(gonode_child, info),
     shop_sup:start_link().
 
 -spec stop(term()) -> ok.

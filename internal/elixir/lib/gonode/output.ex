@@ -9,6 +9,10 @@ defmodule Gonode.Output do
   Another process calls Logger, so that a slow Logger can't fill the mailbox of the buffer's owner.
   If Logger falls behind, the oldest output is dropped. The owner must call `flush/2` when it
   receives `:flush`, or a `:DOWN` message for a local process.
+
+  After a burst, Logger drops all events for up to a second. The report of a failure therefore waits
+  for a time that grows with the number of recent lines. In the buffer, a record with the letter P
+  marks that pause.
   """
 
   @opaque t :: %{
@@ -16,18 +20,23 @@ defmodule Gonode.Output do
             data: binary(),
             dropped: non_neg_integer(),
             due: integer(),
-            flushing: boolean()
+            flushing: boolean(),
+            pause: non_neg_integer()
           }
 
   # How long plain output waits, in milliseconds.
   @plain_delay 500
+
+  # The pause before the report of a failure, in milliseconds.
+  @pause_per_line 10
+  @max_pause 1100
 
   @max_size 1_048_576
   @levels %{"D" => :debug, "I" => :info, "W" => :warning, "E" => :error}
 
   @doc "Returns an empty buffer for the program called `name`."
   @spec new(String.t()) :: t()
-  def new(name), do: %{name: name, data: "", dropped: 0, due: now(), flushing: false}
+  def new(name), do: %{name: name, data: "", dropped: 0, due: now(), flushing: false, pause: 0}
 
   @doc "Returns whether some output has not been logged yet."
   @spec pending?(t()) :: boolean()
@@ -37,7 +46,8 @@ defmodule Gonode.Output do
   @spec append(t(), binary()) :: t()
   def append(%{flushing: false} = output, data) do
     Process.send_after(self(), :flush, 20)
-    append(%{output | flushing: true}, data)
+    idle_time = max(now() - output.due, 0)
+    append(add_pause(%{output | flushing: true}, -idle_time), data)
   end
 
   def append(%{data: ""} = output, data), do: hold(%{output | data: data}, 0)
@@ -67,12 +77,14 @@ defmodule Gonode.Output do
   def finish(output, errors) do
     records = for [record] <- Regex.scan(~r/\x1E[^\n]*/, output.data), do: record <> "\n"
     errors = for chunk <- Enum.chunk_every(errors, 50), do: "\x1EE#{Enum.join(chunk, "\x1F")}\n"
-    append(%{output | data: "", due: now()}, Enum.join(records ++ errors))
+    append(%{output | data: ""}, Enum.join(records ++ ["\x1EP\n" | errors]))
   end
 
   @doc "Logs the output that is due, or all of it if the program is not running."
   @spec flush(t(), boolean()) :: t()
-  def flush(%{data: ""} = output, _running?), do: %{output | flushing: false}
+  def flush(%{data: ""} = output, _running?) do
+    %{output | flushing: false, due: max(output.due, now())}
+  end
 
   def flush(%{name: name, data: data, dropped: dropped} = output, running?) do
     size =
@@ -87,7 +99,9 @@ defmodule Gonode.Output do
       Process.send_after(self(), :flush, 50)
       output
     else
-      spawn_monitor(fn -> log_all(name, binary_part(data, 0, size), dropped) end)
+      batch = binary_part(data, 0, size)
+      output = add_pause(output, @pause_per_line * length(:binary.matches(batch, "\n")))
+      spawn_monitor(fn -> log_all(name, batch, dropped, output.pause) end)
       hold(%{output | data: drop(data, size), dropped: 0}, 0)
     end
   end
@@ -99,10 +113,17 @@ defmodule Gonode.Output do
     :logger.log(level, "#{name}: #{text}", %{domain: [:elixir], program: name})
   end
 
-  defp log_all(name, data, dropped) do
+  # After a hot upgrade, the buffer may be from a version without this key.
+  defp add_pause(output, time) do
+    pause = Map.get(output, :pause, 0) + time
+    Map.put(output, :pause, pause |> max(0) |> min(@max_pause))
+  end
+
+  defp log_all(name, data, dropped, pause) do
     if dropped > 0, do: log(name, :warning, "dropped #{dropped} bytes of output")
 
-    Enum.each(Regex.scan(~r/\x1E([DIWE])([^\n]*)|(?:[^\x1E\n]+\n?){1,50}/, data), fn
+    Enum.each(Regex.scan(~r/\x1E([DIWEP])([^\n]*)|(?:[^\x1E\n]+\n?){1,50}/, data), fn
+      [_, "P", _] -> Process.sleep(pause)
       [_, level, text] -> log(name, @levels[level], String.replace(text, "\x1F", "\n"))
       [lines] -> log(name, :info, String.trim_trailing(lines, "\n"))
     end)

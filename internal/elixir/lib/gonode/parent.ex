@@ -64,6 +64,7 @@ defmodule Gonode.Parent do
       GONODE_COOKIE: Node.get_cookie(),
       GONODE_NAME: node,
       GONODE_PARENT: node(),
+      GONODE_PARENT_FLAGS: flags(),
       GONODE_PARENT_LOOPBACK: loopback_port,
       GONODE_PARENT_PORT: cluster_port(),
       GONODE_PARENT_PROCESS: process
@@ -73,6 +74,14 @@ defmodule Gonode.Parent do
     |> Enum.filter(fn {_name, value} -> value end)
     |> Map.new(fn {name, value} -> {to_charlist(name), to_charlist(value)} end)
     |> Map.to_list()
+  end
+
+  # The program takes its TLS options from these flags.
+  defp flags do
+    :init.get_arguments()
+    |> Enum.filter(fn {flag, _} -> flag in [:proto_dist, :ssl_dist_opt, :ssl_dist_optfile] end)
+    |> Enum.flat_map(fn {flag, values} -> ["-#{flag}" | values] end)
+    |> Enum.join("\n")
   end
 
   # Returns the port that all nodes use if there is no epmd, or this node's port in epmd, or nil.

@@ -39,6 +39,11 @@ defmodule Gonode.Service do
       local package that the program imports, causes a build. After you change Go or its settings,
       run `mix compile --force`. Other environments run `go build` every time.
 
+    * If Go or the program's directory is missing, Mix uses the executable in `priv/native`, or
+      keeps that of the last build if the program hasn't changed. Without either, compilation
+      fails. The exception is that only Go is missing in `dev` or `test`, as it may be for your
+      editor: Mix then prints a notice, and the child fails to start.
+
     * The program's `go.mod` selects the versions of all modules but gonode, unless the program
       can't be built with them. The build ignores `vendor` and `go.work`.
 
@@ -46,8 +51,12 @@ defmodule Gonode.Service do
       `web1_shop_stock@host` for `web1@host`, or `shop_stock@host` for `shop@host`.
 
     * The program gets this node's cookie, epmd port, tick time, `inet_dist_use_interface` and
-      `-ssl_dist_optfile`. It doesn't get `-ssl_dist_opt`; set `GONODE_TLS_CERT`, `GONODE_TLS_KEY`
-      and `GONODE_TLS_CA` instead. It registers with epmd only if this node is registered.
+      TLS options. It registers with epmd only if this node is registered, and finds other nodes
+      with this node's `-epmd_module`.
+
+    * If this node has neither a name nor a cookie, Erlang creates `~/.erlang.cookie` when the
+      module names it. If the home directory is read-only, pass a cookie with `elixir --cookie`.
+      A release has its own cookie.
 
     * The program ignores SIGTERM and SIGINT, because systemd signals all processes at once. It
       also ignores systemd's variables and `LIBCLUSTER_*`. It stops when its supervisor stops it,

@@ -1,0 +1,381 @@
+%% Runs a Go program under a supervisor. Copy this file into your application; it needs OTP 25
+%% or later. docs/erlang.md in the gonode repository has the other steps.
+%%
+%%     Children = [gonode_child:child_spec(shop, stock), ...]
+%%     gen_server:call({stock, gonode_child:node_name(stock)}, {add, "tea", 5})
+%%
+%% The program must call daemon.Main. It is a port, which carries its log and its exit status, and
+%% a hidden node, which the Go package daemon/internal/parent connects to this one.
+%%
+%% This process restarts the program itself, so crashes don't count toward the restart limit of
+%% its supervisor.
+-module(gonode_child).
+-behaviour(gen_server).
+
+-export([child_spec/2, child_spec/3, node_name/1, start_link/3]).
+-export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
+-export_type([options/0]).
+
+-include_lib("kernel/include/logger.hrl").
+
+-type options() :: #{args => [string()], env => [{string(), string()}]}.
+
+%% The name for a node that has none. It never changes, because Mnesia stores tables under it.
+-define(DEFAULT_NAME, nonode@localhost).
+
+%% How often the program may exit before it has ever been ready.
+-define(START_ATTEMPTS, 3).
+
+%% While more messages than this are waiting, the program's output is dropped.
+-define(MAX_BACKLOG, 10000).
+
+%% Times in milliseconds.
+-define(RESTART_INTERVAL, 1000).
+-define(CONNECT_TIME, 60000).
+-define(EXIT_TIME, 1000).
+-define(PLAIN_DELAY, 500).
+
+%% One run of the program. The pid is the Go process that takes control messages.
+-record(run, {port :: port(),
+              os_pid :: integer() | undefined,
+              listener :: gen_tcp:socket(),
+              pid :: pid() | undefined}).
+
+-record(state, {program :: atom(),
+                path :: file:filename_all(),
+                options :: options(),
+                phase = running :: {starting, gen_server:from(), Attempt :: pos_integer()}
+                                 | running
+                                 | stopping,
+                run :: #run{} | undefined,
+                launched = 0 :: integer(),
+                plain = [] :: [binary()],          % lines that are not logged yet, newest first
+                dropped = 0 :: non_neg_integer()}).
+
+%%% API
+
+%% Returns the child specification for the executable Program in the priv directory of App.
+-spec child_spec(atom(), atom()) -> supervisor:child_spec().
+child_spec(App, Program) ->
+    child_spec(App, Program, #{}).
+
+%% Like child_spec/2, with arguments and environment variables for the program.
+-spec child_spec(atom(), atom(), options()) -> supervisor:child_spec().
+child_spec(App, Program, Options) ->
+    %% A supervisor builds all specifications first, so the node is named before any child starts.
+    ensure_distributed(),
+    #{id => Program,
+      start => {?MODULE, start_link, [App, Program, Options]},
+      shutdown => infinity}. % the program enforces its own time limit
+
+%% Returns the program's node, such as shop_stock@host on the node shop@host. That name is the
+%% greater of the two, so Erlang prefers the program's connection if both connect at once.
+-spec node_name(atom()) -> node().
+node_name(Program) ->
+    [Name, Host] = string:split(atom_to_list(node()), "@"),
+    Suffix = case node() of
+                 ?DEFAULT_NAME -> "_" ++ os:getpid();
+                 _ -> ""
+             end,
+    list_to_atom(lists:concat([Name, "_", Program, Suffix, "@", Host])).
+
+%% Starts the program, and returns when its services can be called.
+-spec start_link(atom(), atom(), options()) -> {ok, pid()} | {error, term()}.
+start_link(App, Program, Options) ->
+    ensure_distributed(),
+    Path = filename:join(code:priv_dir(App), Program),
+    State = #state{program = Program, path = Path, options = Options},
+    case gen_server:start_link({local, node_name(Program)}, ?MODULE, State, []) of
+        {ok, Pid} -> await_ready(Pid);
+        {error, Reason} -> {error, Reason}
+    end.
+
+await_ready(Pid) ->
+    case gen_server:call(Pid, start, infinity) of
+        ok ->
+            {ok, Pid};
+        {error, Text} ->
+            gen_server:stop(Pid),
+            {error, Text}
+    end.
+
+%% A node that is named here doesn't listen, and doesn't need epmd.
+ensure_distributed() ->
+    case {is_alive(), whereis(mnesia_sup)} of
+        {true, _} ->
+            ok;
+        {false, undefined} ->
+            Options = #{name_domain => shortnames, dist_listen => false},
+            {ok, _} = net_kernel:start(?DEFAULT_NAME, Options),
+            ok;
+        {false, _} ->
+            error({not_distributed, "Mnesia has started on a node without a name; add --sname"})
+    end.
+
+%%% Callbacks
+
+-spec init(#state{}) -> {ok, #state{}}.
+init(State) ->
+    process_flag(trap_exit, true),
+    ok = net_kernel:monitor_nodes(true, [nodedown_reason, {node_type, hidden}]),
+    {ok, State}.
+
+-spec handle_call(start, gen_server:from(), #state{}) -> {noreply, #state{}}.
+handle_call(start, From, State) ->
+    {noreply, launch(State#state{phase = {starting, From, 1}})}.
+
+-spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
+handle_cast(_Request, State) ->
+    {noreply, State}.
+
+-spec handle_info(term(), #state{}) -> {noreply, #state{}}.
+handle_info(Message, State) ->
+    {noreply, handle(Message, State)}.
+
+-spec terminate(term(), #state{}) -> ok.
+terminate(_Reason, #state{run = #run{pid = Pid}} = State) when is_pid(Pid) ->
+    Pid ! stop,
+    await_exit(State#state{phase = stopping});
+terminate(_Reason, _State) ->
+    ok. % a program that has not connected yet exits when its port closes
+
+await_exit(#state{run = undefined}) ->
+    ok;
+await_exit(State) ->
+    receive
+        Message -> await_exit(handle(Message, State))
+    end.
+
+%%% Starting and restarting
+
+handle(launch, #state{run = undefined, phase = Phase} = State) when Phase =/= stopping ->
+    launch(State);
+handle({started, OSPid, Pid}, #state{run = #run{os_pid = OSPid} = Run} = State) ->
+    monitor(process, Pid),
+    gen_tcp:close(Run#run.listener),
+    State#state{run = Run#run{pid = Pid}};
+handle({ready, Pid}, #state{run = #run{pid = Pid}, phase = {starting, From, _}} = State) ->
+    gen_server:reply(From, ok),
+    State#state{phase = running};
+handle({connect_timeout, Port}, #state{run = #run{port = Port, pid = undefined} = Run} = State) ->
+    kill(Run),
+    exited(not_connected, State);
+handle({'DOWN', _, process, Pid, _}, #state{run = #run{port = Port, pid = Pid}} = State) ->
+    %% The port reports no status while a subprocess of the program keeps the output open.
+    erlang:send_after(?EXIT_TIME, self(), {Port, {exit_status, unknown}}),
+    State;
+handle({nodedown, Node, Info}, #state{program = Program, run = #run{} = Run} = State) ->
+    %% A frozen program would keep its name in epmd, and its successor could not start.
+    case {node_name(Program), proplists:get_value(nodedown_reason, Info)} of
+        {Node, net_tick_timeout} -> kill(Run);
+        _ -> ok
+    end,
+    State;
+handle({Port, {exit_status, Status}}, #state{run = #run{port = Port}} = State) ->
+    exited(Status, State);
+handle({Port, {data, {_, Line}}}, #state{run = #run{port = Port}} = State) ->
+    output(Line, State);
+handle(log_plain, State) ->
+    log_plain(State);
+handle(_Outdated, State) ->
+    State.
+
+launch(#state{program = Program} = State) ->
+    case lists:member(node_name(Program), nodes(connected)) of
+        true ->
+            %% A new connection would replace that of a predecessor that is still finishing calls.
+            erlang:send_after(10, self(), launch),
+            State;
+        false ->
+            open(State#state{launched = erlang:monotonic_time(millisecond)})
+    end.
+
+open(#state{program = Program, path = Path, options = Options} = State) ->
+    Node = node_name(Program),
+    Listener = listen(Node),
+    PortOptions = [binary, exit_status, stderr_to_stdout, {line, 65536},
+                   {args, maps:get(args, Options, [])},
+                   {env, environment(Node, Listener, maps:get(env, Options, []))}],
+    try open_port({spawn_executable, Path}, PortOptions) of
+        Port ->
+            erlang:send_after(?CONNECT_TIME, self(), {connect_timeout, Port}),
+            State#state{run = #run{port = Port, os_pid = os_pid(Port), listener = Listener}}
+    catch
+        error:Reason ->
+            gen_tcp:close(Listener),
+            failed(io_lib:format("can't run ~ts: ~p", [Path, Reason]), State)
+    end.
+
+os_pid(Port) ->
+    case erlang:port_info(Port, os_pid) of
+        {os_pid, OSPid} -> OSPid;
+        undefined -> undefined % the program has exited already
+    end.
+
+kill(#run{os_pid = undefined}) ->
+    ok;
+kill(#run{os_pid = OSPid}) ->
+    _ = os:cmd("kill -KILL " ++ integer_to_list(OSPid)),
+    ok.
+
+exited(Status, #state{run = #run{port = Port, listener = Listener}} = State) ->
+    Port ! {self(), close},
+    gen_tcp:close(Listener),
+    case State#state.phase of
+        stopping when Status =:= 0; Status =:= unknown ->
+            log_plain(State#state{run = undefined});
+        _ ->
+            Lines = [explain(Status) | lists:reverse(State#state.plain)],
+            failed(lists:join($\n, Lines), State#state{run = undefined, plain = []})
+    end.
+
+explain(unknown) -> "the Go program has exited or disconnected";
+explain(not_connected) -> "the Go program didn't connect; does it call daemon.Main?";
+explain(Status) -> "the Go program exited with status " ++ integer_to_list(Status).
+
+failed(Text, State) ->
+    log(error, Text, State),
+    case State#state.phase of
+        {starting, From, ?START_ATTEMPTS} ->
+            gen_server:reply(From, {error, unicode:characters_to_binary(Text)}),
+            State#state{phase = stopping};
+        {starting, From, Attempt} ->
+            launch_later(State#state{phase = {starting, From, Attempt + 1}});
+        running ->
+            launch_later(State);
+        stopping ->
+            State
+    end.
+
+launch_later(#state{launched = Launched} = State) ->
+    erlang:send_after(Launched + ?RESTART_INTERVAL, self(), launch, [{abs, true}]),
+    State.
+
+%%% The program's log
+
+%% A port has no flow control, so a program that is faster than logger would fill the memory.
+output(Line, #state{dropped = Dropped} = State) ->
+    case process_info(self(), message_queue_len) of
+        {_, Backlog} when Backlog > ?MAX_BACKLOG ->
+            State#state{dropped = Dropped + 1};
+        _ when Dropped > 0 ->
+            log(warning, io_lib:format("dropped ~b lines of output", [Dropped]), State),
+            parse(to_utf8(Line), State#state{dropped = 0});
+        _ ->
+            parse(to_utf8(Line), State)
+    end.
+
+to_utf8(Line) ->
+    case unicode:characters_to_binary(Line) of
+        Text when is_binary(Text) -> Text;
+        _Invalid -> unicode:characters_to_binary(Line, latin1)
+    end.
+
+%% A log record begins with the byte 1E and a letter for its level, and has 1F for each newline.
+parse(Line, State) ->
+    case binary:split(Line, <<16#1E>>) of
+        [Plain, <<Letter, Text/binary>>] when Letter < 128 ->
+            log(level(Letter), binary:replace(Text, <<16#1F>>, <<$\n>>, [global]), State),
+            hold_plain(Plain, State);
+        _ ->
+            hold_plain(Line, State)
+    end.
+
+level($D) -> debug;
+level($I) -> info;
+level($W) -> warning;
+level(_) -> error.
+
+%% Other output waits for a moment. If the program exits next, it is part of the error, as the
+%% stack trace of a panic is.
+hold_plain(<<>>, State) ->
+    State;
+hold_plain(Line, #state{plain = []} = State) ->
+    erlang:send_after(?PLAIN_DELAY, self(), log_plain),
+    State#state{plain = [Line]};
+hold_plain(Line, #state{plain = Lines} = State) ->
+    State#state{plain = [Line | Lines]}.
+
+log_plain(#state{plain = []} = State) ->
+    State;
+log_plain(#state{plain = Lines} = State) ->
+    log(notice, lists:join($\n, lists:reverse(Lines)), State),
+    State#state{plain = []}.
+
+log(Level, Text, #state{program = Program}) ->
+    ?LOG(Level, "~ts: ~ts", [Program, Text], #{program => Program}).
+
+%%% The program's connection
+
+%% Opens a loopback port that admits only Node. The program therefore reaches this node whatever
+%% its name and network settings are. The handshake is the usual one, so it requires the cookie.
+listen(Node) ->
+    Options = [{inet_backend, inet}, {ip, {127, 0, 0, 1}}, {active, false}, {packet, 2}],
+    {ok, Listener} = gen_tcp:listen(0, Options),
+    spawn(fun() -> accept(Listener, Node) end),
+    Listener.
+
+accept(Listener, Node) ->
+    case gen_tcp:accept(Listener) of
+        {ok, Socket} ->
+            Acceptor = self(),
+            Pid = spawn_opt(fun() -> handshake(Acceptor, Socket, Node) end, [{priority, max}]),
+            _ = gen_tcp:controlling_process(Socket, Pid),
+            Pid ! {Acceptor, controller},
+            accept(Listener, Node);
+        {error, _Closed} ->
+            ok
+    end.
+
+%% Does what net_kernel does for its own port. do_accept/7 is exported but undocumented. It runs
+%% until the connection closes, and net_kernel learns of that through the link.
+handshake(Acceptor, Socket, Node) ->
+    Kernel = whereis(net_kernel),
+    link(Kernel),
+    inet_tcp_dist:do_accept(inet_tcp, Kernel, Acceptor, Socket, node(), [Node], ?CONNECT_TIME).
+
+%% Custom variables can override the network settings, but not the program's identity.
+environment(Node, Listener, Custom) ->
+    {ok, LoopbackPort} = inet:port(Listener),
+    Identity = [{"GONODE_NAME", atom_to_list(Node)},
+                {"GONODE_COOKIE", atom_to_list(erlang:get_cookie())},
+                {"GONODE_PARENT", atom_to_list(node())},
+                {"GONODE_PARENT_PROCESS", atom_to_list(Node)},
+                {"GONODE_PARENT_LOOPBACK", integer_to_list(LoopbackPort)}],
+    Network = lists:append([epmd_port(), cluster_port(), interface(), tick_time(), tls()]),
+    maps:to_list(maps:from_list(Network ++ Custom ++ Identity)).
+
+epmd_port() ->
+    case init:get_argument(epmd_port) of
+        {ok, [[Port | _] | _]} -> [{"ERL_EPMD_PORT", Port}];
+        _ -> []
+    end.
+
+%% In a cluster without epmd, all nodes listen on the same port.
+cluster_port() ->
+    [Name, Host] = string:split(atom_to_list(node()), "@"),
+    case erl_epmd:listen_port_please(Name, Host) of
+        {ok, 0} -> [];
+        {ok, Port} -> [{"GONODE_PARENT_PORT", integer_to_list(Port)}]
+    end.
+
+interface() ->
+    case application:get_env(kernel, inet_dist_use_interface) of
+        {ok, IP} when tuple_size(IP) =:= 4 -> [{"GONODE_LISTEN", inet:ntoa(IP) ++ ":0"}];
+        {ok, IP} when tuple_size(IP) =:= 8 -> [{"GONODE_LISTEN", "[" ++ inet:ntoa(IP) ++ "]:0"}];
+        _ -> []
+    end.
+
+tick_time() ->
+    case net_kernel:get_net_ticktime() of
+        Seconds when is_integer(Seconds) -> [{"GONODE_TICK_TIME", lists:concat([Seconds, "s"])}];
+        _Changing -> []
+    end.
+
+tls() ->
+    case {init:get_argument(proto_dist), init:get_argument(ssl_dist_optfile)} of
+        {{ok, [[Protocol | _] | _]}, {ok, [[File | _] | _]}} ->
+            [{"GONODE_TLS_OPTFILE", File} || lists:suffix("tls", Protocol)];
+        _ ->
+            []
+    end.
