@@ -4,6 +4,16 @@
 // logged at a high rate, a hard limit is close, or members are lost. Recognizing a particular function or library only
 // improves the explanation. The rules that detect problems are pure functions, listed in problem.go. The dashboard, gonode
 // doctor, the metrics and the events all show the result of Find.
+//
+// Queues and errors are judged separately, so a steady queue whose callers time out is a warning, and the rate of their errors
+// decides whether the node is Bad. Errors that the logger's filters drop don't count, unless a process has crashed. A process
+// that is killed counts only if that is logged.
+//
+// A Go service is also Bad if processes that call it by name pile up. While it is Bad, the waiting processes, errors and
+// restarts that it causes at its callers are only warnings. The functions of a service are judged together, and a stream that
+// its reader closes counts as a reply.
+//
+// [Membership] describes when a node that has left is missing.
 package health
 
 import (
