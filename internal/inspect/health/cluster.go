@@ -83,7 +83,7 @@ type Node struct {
 	Sees   []string  `json:"sees,omitempty"` // the visible nodes that it is connected to
 	SeenAt time.Time `json:"-"`              // when Sees was requested, by our clock
 
-	Lists Topologies `json:"-"` // the peers that the topologies of a Go node list
+	Lists map[string][]string `json:"-"` // for each peer of a Go node, the names of the topologies that list it
 
 	Outcomes map[Query]Outcome `json:"outcomes,omitempty"` // has an entry for each query that has run
 

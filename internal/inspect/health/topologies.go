@@ -1,10 +1,15 @@
 package health
 
-import "slices"
+import (
+	"maps"
+	"sync"
+)
 
-// Topologies maps each node to the names of the topologies that it belongs to. Nodes that share no topology need no
-// connection.
-type Topologies map[string][]string
+// Topologies maps each node to the topologies that it belongs to.
+type Topologies map[string]map[topology]bool
+
+// A topology is identified by its Go node too, because other Go nodes may have other names for the same cluster.
+type topology struct{ goNode, name string }
 
 // TopologiesOf combines what the Go nodes report. A node belongs to the topologies that list it. A topology may list only
 // a seed, so a node also belongs to those that list one of its Erlang peers.
@@ -12,8 +17,10 @@ func TopologiesOf(nodes []Node) Topologies {
 	listed := Topologies{}
 	joinsPeers := map[string]bool{}
 	for _, n := range nodes {
-		for name, topologies := range n.Lists {
-			listed.add(name, topologies)
+		for peer, names := range n.Lists {
+			for _, name := range names {
+				listed.add(peer, map[topology]bool{{goNode: n.Name, name: name}: true})
+			}
 		}
 		joinsPeers[n.Name] = !n.Foreign && n.shouldConnectToAll()
 	}
@@ -29,25 +36,33 @@ func TopologiesOf(nodes []Node) Topologies {
 	return all
 }
 
-func (t Topologies) add(node string, topologies []string) {
-	for _, topology := range topologies {
-		if !slices.Contains(t[node], topology) {
-			t[node] = append(t[node], topology)
-		}
+func (t Topologies) add(node string, topologies map[topology]bool) {
+	if t[node] == nil {
+		t[node] = map[topology]bool{}
 	}
+	maps.Copy(t[node], topologies)
 }
 
-// areSeparate reports whether two nodes are known to belong to different clusters. A node without a topology may have been
-// cut off from any of them.
+// areSeparate reports whether two nodes need no connection: they share no topology, although one Go node has a topology for
+// each of them. A node without a topology may have been cut off from any cluster.
 func (t Topologies) areSeparate(a, b string) bool {
-	if len(t[a]) == 0 || len(t[b]) == 0 {
-		return false
+	knowsA := map[string]bool{}
+	for ofA := range t[a] {
+		if t[b][ofA] {
+			return false
+		}
+		knowsA[ofA.goNode] = true
 	}
-	return !slices.ContainsFunc(t[a], func(topology string) bool { return slices.Contains(t[b], topology) })
+	for ofB := range t[b] {
+		if knowsA[ofB.goNode] {
+			return true
+		}
+	}
+	return false
 }
 
 // HasSeparateClusters reports whether some nodes aren't connected to each other, and don't need to be.
 func HasSeparateClusters(nodes []Node) bool {
-	topologies := TopologiesOf(nodes)
-	return len(gapsAmong(nodes, func(n, other *Node) bool { return topologies.areSeparate(n.Name, other.Name) })) > 0
+	topologies := sync.OnceValue(func() Topologies { return TopologiesOf(nodes) }) // a full mesh doesn't need them
+	return len(gapsAmong(nodes, func(n, other *Node) bool { return topologies().areSeparate(n.Name, other.Name) })) > 0
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // partitioned returns a Go node, and Erlang nodes that are connected to it and within their group, as in "a b|c".
-func partitioned(groups string, lists Topologies, now time.Time) []Node {
+func partitioned(groups string, lists map[string][]string, now time.Time) []Node {
 	nodes := []Node{{Name: "go", Foreign: true, Scan: &Scan{}, Lists: lists}}
 	for group := range strings.SplitSeq(groups, "|") {
 		names := strings.Fields(group)
@@ -24,12 +24,12 @@ func partitioned(groups string, lists Topologies, now time.Time) []Node {
 }
 
 func TestOnlyNodesOfOneTopologyNeedConnection(t *testing.T) {
-	seeds := Topologies{"a": {"shop"}, "c": {"jobs"}, "go": {"shop", "jobs"}}
-	all := Topologies{"a": {"shop"}, "b": {"shop"}, "c": {"jobs"}}
+	seeds := map[string][]string{"a": {"shop"}, "c": {"jobs"}, "go": {"shop", "jobs"}}
+	all := map[string][]string{"a": {"shop"}, "b": {"shop"}, "c": {"jobs"}}
 	between := func(a, b string) []Gap { return []Gap{{Nodes: []string{a}, Others: []string{b}}} }
 	for name, test := range map[string]struct {
 		groups  string
-		lists   Topologies
+		lists   map[string][]string
 		targets []string
 		want    []Gap
 	}{
@@ -52,7 +52,7 @@ func TestSplitOfCombinedTopologiesIsReported(t *testing.T) {
 	gapsAfter := func(groups string) []Gap {
 		for range 2 {
 			now = now.Add(time.Minute)
-			nodes := partitioned(groups, Topologies{"a": {"east"}, "b": {"west"}}, now)
+			nodes := partitioned(groups, map[string][]string{"a": {"east"}, "b": {"west"}}, now)
 			tracker.Update(nodes, TopologiesOf(nodes))
 		}
 		return tracker.Gaps()
@@ -60,4 +60,10 @@ func TestSplitOfCombinedTopologiesIsReported(t *testing.T) {
 	require.Empty(t, gapsAfter("a|b"))
 	require.Empty(t, gapsAfter("a b"))
 	require.Len(t, gapsAfter("a|b"), 1)
+}
+
+func TestTopologiesOfDifferentGoNodesMayBeOneCluster(t *testing.T) {
+	nodes := partitioned("a|b", map[string][]string{"a": {"shop"}}, time.Now())
+	nodes = append(nodes, Node{Name: "go2", Foreign: true, Lists: map[string][]string{"b": {"epmd"}}})
+	require.Len(t, GapsAmong(nodes), 1)
 }

@@ -23,7 +23,7 @@ type goNode struct {
 	scan  *health.Scan  // contains only net_ticktime; nil if the node didn't respond
 	pulse *health.Pulse // nil if the node doesn't use package observe
 
-	lists health.Topologies // nil if the node didn't report them
+	lists map[string][]string // see health.Node.Lists
 
 	program  string  // the import path of its main package
 	sentinel gen.PID // see goEndingJob; zero if the node has no such process
