@@ -86,10 +86,13 @@ func (n *Node) sendAs(ctx context.Context, from gen.PID, to, message any) error 
 // signal sends a message or an exit signal. It connects to the node if necessary, but does not wait for the connection.
 // As in Erlang, an unreachable node is not an error.
 func (n *Node) signal(ctx context.Context, node gen.Atom, sig *dist.Signal) error {
-	if _, _, err := dist.ParseName(string(node)); err != nil {
-		return err
+	c := n.peers.Conn(node)
+	if c == nil { // checking the name takes longer than sending a small message
+		if _, _, err := dist.ParseName(string(node)); err != nil {
+			return err
+		}
+		c = n.peers.Reach(node)
 	}
-	c := n.peers.Reach(node)
 	if c == nil {
 		return peers.ErrStopping
 	}
