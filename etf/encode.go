@@ -144,10 +144,15 @@ func (e *Encoder) append(dst []byte, term any, depth int) ([]byte, error) {
 	return encoderOf(v.Type())(e, dst, v, depth)
 }
 
-// raw appends v. It copies v's bytes if v and e use the same atom table, and otherwise re-encodes the term.
+// raw appends v. It copies v's bytes if v and e use the same atom table or if copyRaw can, and otherwise re-encodes the term.
 func (e *Encoder) raw(dst []byte, v Raw, depth int) ([]byte, error) {
 	if v.decoder != nil && v.decoder.table != nil && v.decoder.table == e.Atoms {
 		return append(dst, v.data...), nil
+	}
+	if v.decoder != nil && v.decoder.internal && !e.canonical {
+		if out, ok := e.copyRaw(dst, v.data, depth); ok {
+			return out, nil
+		}
 	}
 	var term any
 	if err := v.Unmarshal(&term); err != nil {

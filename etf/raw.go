@@ -3,6 +3,7 @@ package etf
 import (
 	"bytes"
 	"slices"
+	"sync"
 
 	"ergo.services/ergo/gen"
 )
@@ -53,6 +54,17 @@ func (raw Raw) Atom() (atom gen.Atom, ok bool) {
 	return r.Atom(), true
 }
 
+// Module returns the module of an Elixir struct, such as Elixir.Date. For other terms, the result is empty.
+func (raw Raw) Module() gen.Atom {
+	if raw.decoder == nil {
+		return ""
+	}
+	var r Reader
+	r.Begin(raw.decoder, raw.data)
+	module, _ := r.module()
+	return module
+}
+
 // Raw returns the term in b, which has no version byte, for decoding later with the current settings of d. It copies
 // b unless AliasFrom allows the memory to be shared.
 func (d *Decoder) Raw(b []byte) Raw {
@@ -66,6 +78,26 @@ func (d *Decoder) Raw(b []byte) Raw {
 // holding on to one doesn't keep the whole Raw in memory.
 func (d *Decoder) forRaw(size int) *Decoder {
 	return &Decoder{Local: d.Local, Atoms: slices.Clone(d.Atoms), AliasFrom: size/4 + 1, immutable: true}
+}
+
+type scratchBuffer [32 << 10]byte
+
+// scratch holds buffers for Raw.encode. Growing a new one can take as long as the encoding itself.
+var scratch = sync.Pool{New: func() any { return new(scratchBuffer) }}
+
+// encode sets raw to the term for a Go value.
+func (raw *Raw) encode(v any) error {
+	buf := scratch.Get().(*scratchBuffer)
+	defer scratch.Put(buf)
+	data, err := (&Encoder{internal: true}).AppendTerm(buf[:0], v)
+	if err != nil {
+		return err
+	}
+	if cap(data) == len(buf) { // it hasn't outgrown buf
+		data = bytes.Clone(data)
+	}
+	*raw = Raw{data, &Decoder{internal: true, immutable: true}}
+	return nil
 }
 
 // raw returns the next term as a Raw.

@@ -118,6 +118,9 @@ func Convert(term, v any) error {
 	if raw, ok := term.(Raw); ok {
 		return raw.Unmarshal(v)
 	}
+	if target, ok := v.(*Raw); ok && target != nil {
+		return target.encode(term)
+	}
 	e := Encoder{internal: true}
 	data, err := e.AppendTerm(nil, term)
 	if err != nil {
