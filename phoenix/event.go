@@ -43,7 +43,7 @@ func (ps *PubSub) BroadcastEvent(ctx context.Context, topic, name string, payloa
 		return fmt.Errorf("broadcast %s to %s: %w", name, topic, err)
 	}
 	message := event[any]{Struct: eventStruct, Topic: topic, Event: name, Payload: term}
-	return ps.broadcast(ctx, topic, message, ps.toChannels)
+	return ps.wrapError(topic, ps.send(ctx, topic, message, ps.toChannels))
 }
 
 // channelServer is the dispatcher module that forwards events to channels and sends them to clients as JSON.

@@ -88,47 +88,46 @@ func (ps *PubSub) Subscribe(ctx context.Context, topic string) *Subscription {
 // node catches up or ctx is done, but the other nodes receive the message without delay. If no other node runs the
 // PubSub, the error wraps [ErrNoNodes]; see [PubSub.Wait].
 func (ps *PubSub) Broadcast(ctx context.Context, topic string, message any) error {
-	return ps.broadcast(ctx, topic, message, ps.toSubscribers)
+	var encoded etf.Raw
+	err := etf.Convert(message, &encoded)
+	if err == nil {
+		err = ps.send(ctx, topic, encoded, ps.toSubscribers)
+	}
+	return ps.wrapError(topic, err)
 }
 
 // A dispatcher returns the name of the module that the given worker should use to deliver a message to its subscribers.
 type dispatcher func(ctx context.Context, worker gen.PID) (gen.Atom, error)
 
-func (ps *PubSub) broadcast(ctx context.Context, topic string, message any, module dispatcher) error {
-	var term any
-	err := etf.Convert(message, &term)
+// wrapError adds the topic and the PubSub's name to the error of a broadcast, unless it is nil.
+func (ps *PubSub) wrapError(topic string, err error) error {
 	if err == nil {
-		err = ps.send(ctx, func(ctx context.Context, worker gen.PID) error {
-			name, err := module(ctx, worker)
-			if err != nil {
-				return err
-			}
-			return ps.app.node.Send(ctx, worker, forward[any]{Topic: topic, Message: term, Dispatcher: name})
-		})
+		return nil
 	}
-	if err != nil {
-		return fmt.Errorf("broadcast to %s of %s: %w", topic, ps.name, err)
-	}
-	return nil
+	return fmt.Errorf("broadcast to %s of %s: %w", topic, ps.name, err)
 }
 
-// send picks one worker on each node and calls the given function for each. The calls run concurrently, so that a slow node
-// doesn't delay the others.
-func (ps *PubSub) send(ctx context.Context, to func(ctx context.Context, worker gen.PID) error) error {
+// send sends a message to one worker on each node. The program's values in it must have been converted to terms, so that
+// their methods run only once, and Config.NilAsUndefined doesn't apply to them.
+func (ps *PubSub) send(ctx context.Context, topic string, message any, module dispatcher) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	workers := ps.everywhere()
-	errs := make([]error, len(workers))
-	var waiting sync.WaitGroup
-	for i, pid := range workers {
-		waiting.Go(func() { errs[i] = to(ctx, pid) }) // exits at the latest when ctx is done
-	}
-	waiting.Wait()
+	err := fanOut(ctx, workers, func(ctx context.Context, worker gen.PID) error {
+		if !ps.app.isElsewhere(worker) && ps.ignores(topic) {
+			return nil
+		}
+		name, err := module(ctx, worker)
+		if err != nil {
+			return err
+		}
+		return ps.app.node.Send(ctx, worker, forward[any]{Topic: topic, Message: message, Dispatcher: name})
+	})
 	if !slices.ContainsFunc(workers, ps.app.isElsewhere) {
 		return ErrNoNodes
 	}
-	return errors.Join(errs...)
+	return err
 }
 
 // Wait blocks until a connected node runs the PubSub, or until ctx is done. Call it before the first Broadcast in a

@@ -25,9 +25,11 @@ type Message struct {
 }
 
 func newMessage(topic string, body etf.Raw) Message {
-	var e event[etf.Raw]
-	if etf.Convert(body, &e) == nil && e.Struct == eventStruct {
-		return Message{Topic: topic, Event: e.Event, body: e.Payload}
+	if body.Module() == eventStruct {
+		var e event[etf.Raw]
+		if etf.Convert(body, &e) == nil {
+			return Message{Topic: topic, Event: e.Event, body: e.Payload}
+		}
 	}
 	return Message{Topic: topic, body: body}
 }

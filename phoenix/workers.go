@@ -91,6 +91,14 @@ func (ps *PubSub) deliver(_ context.Context, f forward[etf.Raw]) {
 	}
 }
 
+// ignores reports whether this node's workers would discard a message to a topic. If ps has none, they belong to a PubSub
+// whose name differs only in the prefix "Elixir.", and which has its own topics.
+func (ps *PubSub) ignores(topic string) bool {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	return len(ps.workers) > 0 && len(ps.topics[topic]) == 0
+}
+
 func (ps *PubSub) remove(s *Subscription) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()

@@ -1,0 +1,86 @@
+package phoenix
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"ergo.services/ergo/gen"
+	"github.com/stretchr/testify/require"
+
+	"gonode/etf"
+	"gonode/node"
+	"gonode/node/nodetest"
+)
+
+func TestWaitingWorkersDelayNoOthers(t *testing.T) {
+	workers := []gen.PID{{ID: 0}, {ID: 1}, {ID: 2}, {ID: 3}}
+	for slow := 1; slow < 1<<len(workers); slow++ { // a bit for each worker
+		synctest.Test(t, func(t *testing.T) {
+			begin := time.Now()
+			var prompt atomic.Int32
+			err := fanOut(waiting(t), workers, func(ctx context.Context, worker gen.PID) error {
+				if time.Since(begin) == 0 {
+					prompt.Add(1)
+				}
+				if slow&(1<<worker.ID) == 0 {
+					return nil
+				}
+				<-ctx.Done()
+				return ctx.Err()
+			})
+			require.ErrorIs(t, err, context.DeadlineExceeded)
+			require.EqualValues(t, len(workers), prompt.Load())
+		})
+	}
+}
+
+func TestBroadcastsStayInOrderWhenSendQueuesFillUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.Start(t, func(c *node.Config) { c.SendLimit = 64 << 10 })
+		ps := open(t, n).PubSub("MyApp.PubSub")
+		var subscriptions []*Subscription
+		for range 3 {
+			other := nodetest.Start(t)
+			subscriptions = append(subscriptions, open(t, other).PubSub("MyApp.PubSub").Subscribe(t.Context(), "room"))
+			require.NoError(t, n.Connect(t.Context(), other.Name()))
+		}
+		synctest.Wait()
+		type message struct {
+			Number  int
+			Padding string
+		}
+		for i := range 40 {
+			require.NoError(t, ps.Broadcast(t.Context(), "room", message{Number: i, Padding: strings.Repeat("x", i%3*100_000)}))
+		}
+		for _, s := range subscriptions {
+			for i := range 40 {
+				m, err := s.Next(waiting(t))
+				require.NoError(t, err)
+				var got message
+				require.NoError(t, m.Decode(&got))
+				require.Equal(t, i, got.Number)
+			}
+		}
+	})
+}
+
+func TestBroadcastKeepsNilAndPIDs(t *testing.T) {
+	n, peer := nodetest.Pair(t, func(c *node.Config) { c.NilAsUndefined = true })
+	app := open(t, n)
+	ps := app.PubSub("MyApp.PubSub")
+	local := app.PubSub("Elixir.MyApp.PubSub").Subscribe(t.Context(), "room")
+	remote := open(t, peer.Node).PubSub("MyApp.PubSub").Subscribe(t.Context(), "room")
+	require.NoError(t, ps.Wait(waiting(t)))
+
+	require.NoError(t, ps.Broadcast(t.Context(), "room", nil))
+	requireNext(t, "nil", local, remote)
+	require.NoError(t, ps.BroadcastEvent(t.Context(), "room", "left", struct{ User *int }{}))
+	requireNext(t, "left #{user => nil}", local, remote)
+	pid := n.Runtime().PID()
+	require.NoError(t, ps.Broadcast(t.Context(), "room", etf.Tuple{nil, pid}))
+	requireNext(t, "{nil,"+etf.Format(pid)+"}", local, remote)
+}
