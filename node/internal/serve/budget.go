@@ -29,8 +29,9 @@ type streamBudget struct {
 	maxUnread int64 // bytes
 	maxMemory int64 // bytes that the whole program may use
 
-	unread atomic.Int64 // total bytes of buffered items
-	memory atomic.Int64 // bytes that are charged to the streams
+	unread     atomic.Int64 // total bytes of buffered items
+	memory     atomic.Int64 // bytes that are charged to the streams
+	extensions atomic.Int64 // total bytes by which windows are extended; see lease.extend
 
 	turn chan struct{} // a semaphore, held by the iterator that is starting; see awaitTurn
 
@@ -87,6 +88,8 @@ type lease struct {
 	closing bool
 	buffer  int // current buffer size in bytes
 	unread  int // bytes of buffered items
+
+	extension int // bytes that are added to the window
 }
 
 // acquire reserves a slot and the initial memory for a stream, unless the lease is already held. If the budget is exhausted,
@@ -124,6 +127,22 @@ func (l *lease) widen(window int) bool {
 	return l.fit(window)
 }
 
+// maxExtensions limits the total of all window extensions, in bytes. With little memory, the limit is 1/64 of it.
+const maxExtensions = 4 << 20
+
+// extend sets the extension of the window, unless the other streams leave no room for it. Extensions have a small allowance of
+// their own, so that they neither get other streams refused nor fill a connection's send queue.
+func (l *lease) extend(extension int) {
+	b := l.budget
+	change := int64(extension - l.extension)
+	total := b.extensions.Add(change)
+	if change > 0 && total > min(maxExtensions, b.maxMemory/64) {
+		b.extensions.Add(-change)
+		return
+	}
+	l.extension = extension
+}
+
 // fit makes the buffers large enough for an item. It returns false if the other streams use too much memory to allow that.
 func (l *lease) fit(size int) bool {
 	if size <= l.buffer {
@@ -159,6 +178,7 @@ func (l *lease) tooMuchUnread() bool {
 // close records that the stream is closed, so that new streams wait for its lease instead of being refused.
 func (l *lease) close() {
 	l.setUnread(0)
+	l.extend(0)
 	if !l.held {
 		return
 	}

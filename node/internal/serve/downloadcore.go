@@ -3,6 +3,7 @@ package serve
 import (
 	"errors"
 	"math"
+	"time"
 
 	"ergo.services/ergo/gen"
 
@@ -14,7 +15,7 @@ import (
 
 // The window is the number of bytes that an iterator may produce ahead of its reader. It starts at minWindow. Each time a
 // request finds the window full, it doubles, up to maxWindow. That way, the first item is sent without delay, and later items
-// are sent in batches.
+// are sent in batches. For an io.Reader, readAhead may extend it further.
 const (
 	minWindow = 1 << 10
 	maxWindow = 64 << 10
@@ -26,9 +27,11 @@ const (
 type downloadCore struct {
 	streamCore
 	batch      *batch // unread items; nil while the batch is borrowed
-	window     int    // maximum bytes of unread items
+	window     int    // maximum bytes of unread items, not counting lease.extension
 	limit      int    // maximum number of unread items, taken from the latest request
 	incomplete error  // the error that the reader gets instead of eof; nil once the iterator has run to completion
+
+	ahead *readAhead // nil for an iterator, which ServeMethods promises to keep within maxWindow
 }
 
 var errIncomplete = errors.New("the iterator did not finish")
@@ -72,7 +75,7 @@ func (d *downloadCore) full() bool {
 	if d.state != open {
 		return false
 	}
-	return d.lease.unread >= d.window || d.batch.len() >= d.limit || d.lease.tooMuchUnread()
+	return d.lease.unread >= d.window+d.lease.extension || d.batch.len() >= d.limit || d.lease.tooMuchUnread()
 }
 
 // iterated records that the iterator has returned, and returns the error to report to the middleware. err is the
@@ -121,6 +124,10 @@ func (d *downloadCore) parse(in *process.Inbound) (request, error) {
 
 func (d *downloadCore) onRequest(r request) {
 	d.limit = r.limit
+	if d.ahead != nil {
+		window := d.ahead.resize(maxWindow+d.lease.extension, d.lease.unread, time.Now())
+		d.lease.extend(window - maxWindow)
+	}
 	if d.lease.unread < d.window || d.window >= maxWindow {
 		return
 	}
@@ -134,6 +141,9 @@ func (d *downloadCore) answer(r request) bool {
 		return false
 	}
 	d.batch.post(r)
+	if d.ahead != nil {
+		d.ahead.replied = time.Now()
+	}
 	d.lease.setUnread(d.batch.size())
 	return true
 }
