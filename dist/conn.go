@@ -30,6 +30,7 @@ type Conn struct {
 	bytesIn, bytesOut atomic.Uint64
 	ticksIn, ticksOut atomic.Uint64
 	signalsIn         atomic.Uint64
+	lastBatch         atomic.Int64 // number of signals handled from the latest read that had any
 	receiving         atomic.Bool
 	state             atomic.Int32 // holds a phase value; written with mu held
 	tickTime          atomic.Int64 // Config.TickTime, unless changed by SetTickTime

@@ -136,6 +136,7 @@ func (c *Conn) handleFrames(r *reader) (handled int, err error) {
 			c.setPolicy(byReceiveLoop)
 		}
 		handled++
+		c.lastBatch.Store(int64(handled))
 		if err := r.handle(&r.sig); err != nil {
 			return handled, err
 		}

@@ -3,6 +3,7 @@ package dist
 import (
 	"cmp"
 	"fmt"
+	"runtime"
 	"time"
 
 	"ergo.services/ergo/gen"
@@ -187,6 +188,7 @@ func (c *Conn) writeLoop() {
 	for going := true; going; {
 		select {
 		case <-c.wake:
+			c.yieldToSenders()
 			going = c.flush(ReasonConnectionClosed)
 		case <-c.ticking:
 			ticker.Reset(interval())
@@ -198,6 +200,17 @@ func (c *Conn) writeLoop() {
 		case <-c.done:
 			return
 		}
+	}
+}
+
+// signalsPerCall is the number of signals that a gen_server call sends: a monitor, the request and a demonitor.
+const signalsPerCall = 3
+
+// yieldToSenders lets the goroutines that are about to reply run before the write loop does, so that their replies share a
+// write. It stands in for the policy byReceiveLoop where that isn't available. A single call has nothing to gain from it.
+func (c *Conn) yieldToSenders() {
+	if c.socket == nil && c.lastBatch.Load() > signalsPerCall {
+		runtime.Gosched()
 	}
 }
 

@@ -63,7 +63,6 @@ func (s *serviceProcess) accept(t *task) bool {
 	defer s.mu.Unlock()
 	s.received++
 	delete(s.latest, t.from())
-	t.alone = s.schedule.running == 0
 	if !s.schedule.add(t) {
 		return false
 	}
@@ -116,9 +115,7 @@ func (s *serviceProcess) work(t *task) {
 			s.endTask(t)
 		}
 	}()
-	if t.alone {
-		process.GrowStack()
-	}
+	process.GrowStack()
 	for t != nil {
 		if t.round == late {
 			s.run(t)

@@ -57,7 +57,6 @@ type task struct {
 	size    int
 	pool    *pool // nil if the task uses the service's shared workers
 	inline  bool  // see startInline
-	alone   bool  // no shared worker was busy when the task arrived
 	round   round // decides whether a drain waits for the task
 
 	ctx    context.Context // nil for a message; canceled when the caller is gone or the service stops
