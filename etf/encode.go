@@ -410,6 +410,9 @@ func appendBinary[T []byte | string](dst []byte, b T) ([]byte, error) {
 	if err != nil {
 		return dst, err
 	}
+	if len(dst)+len(b) >= largeOutput {
+		return appendLarge(dst, b), nil
+	}
 	return append(dst, b...), nil
 }
 
