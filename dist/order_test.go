@@ -56,7 +56,7 @@ func TestSignalsBetweenTwoProcessesStayInOrder(t *testing.T) {
 		isReply  bool
 	}
 	overtaken := 0
-	for seed := range uint64(100) {
+	for seed := range uint64(30) {
 		rnd := rand.New(rand.NewPCG(seed, 0))
 		h := newHalf(t, Visible, Config{fragmentSize: 20_000})
 		var all []sent

@@ -65,3 +65,33 @@ func TestSlowCallerDoesNotBlockOtherNodes(t *testing.T) {
 		})
 	}
 }
+
+func TestLargeReplyDoesNotBlockRepliesToOtherCallers(t *testing.T) {
+	t.Parallel()
+	const size, calls = 32 << 20, 5
+	port := freeport.Get()
+	slow := start(t, "slow@127.0.0.1", port)
+	address, proceed := pausingProxy(t, slow.Addr().String())
+	defer proceed()
+	a := start(t, "a@127.0.0.1", port, func(c *Config) {
+		c.Resolve = func(context.Context, string) (string, error) { return address, nil }
+	})
+	require.NoError(t, a.Connect(testContext(t), slow.Name()))
+	handled := make(chan struct{}, 1+calls)
+	require.NoError(t, Serve(a, "blob", func(_ context.Context, n int) ([]byte, error) {
+		handled <- struct{}{}
+		return make([]byte, n), nil
+	}, Workers(1)))
+
+	request := func(caller *Mailbox, n int) {
+		call := etf.Tuple{gen.Atom("$gen_call"), etf.Tuple{caller.PID(), n}, n}
+		require.NoError(t, caller.Send(testContext(t), gen.ProcessID{Name: "blob", Node: a.name}, call))
+	}
+	request(mailbox(t, slow, ""), size)
+	other := mailbox(t, slow, "")
+	for n := range calls {
+		request(other, n)
+	}
+	// A blocked reply would hold back the later calls from its node.
+	require.Eventually(t, func() bool { return len(handled) == cap(handled) }, patience, time.Millisecond)
+}

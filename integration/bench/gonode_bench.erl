@@ -184,9 +184,13 @@ stall_function(Peer, N) -> stall(Peer, N, fun() -> 1 = erpc:call(Peer, ?MODULE, 
 
 stall(Peer, N, Call) ->
     Call(),
+    Warmup = times_during_reply(Peer, N, Call), % this node stalls by itself when it first decodes a binary into new memory
+    Times = times_during_reply(Peer, N, Call),
+    {length(Warmup) + length(Times), lists:max(Times)}.
+
+times_during_reply(Peer, N, Call) ->
     {_, Large} = spawn_monitor(fun() -> {ok, _} = gen_server:call({bench_blob, Peer}, N, infinity) end),
-    Times = times_until(Large, Call),
-    {length(Times), lists:max(Times)}.
+    times_until(Large, Call).
 
 times_until(Monitor, Call) ->
     {_, Time} = timed(Call),
