@@ -22,10 +22,10 @@ type Conn struct {
 	nc      net.Conn
 	cfg     Config
 	dialect dialect
-	socket  *socket       // for non-blocking I/O; nil if nc doesn't support it
-	onWrite func(n int)   // see OnWrite; may be nil
-	wake    chan struct{} // tells the write loop to take over writing
-	done    chan struct{} // closed once nc has been closed
+	socket  *socket                 // for non-blocking I/O; nil if nc doesn't support it
+	onWrite func(n int, large bool) // see OnWrite; may be nil
+	wake    chan struct{}           // tells the write loop to take over writing
+	done    chan struct{}           // closed once nc has been closed
 
 	bytesIn, bytesOut atomic.Uint64
 	ticksIn, ticksOut atomic.Uint64
@@ -87,9 +87,9 @@ func NewConn(nc net.Conn, r Result, cfg Config) *Conn {
 	return c
 }
 
-// OnWrite arranges for f to be called with the number of bytes after each write to the network. f must not block. Call OnWrite
-// before Serve.
-func (c *Conn) OnWrite(f func(n int)) { c.onWrite = f }
+// OnWrite arranges for f to be called with the number of bytes after each write to the network. large reports whether a large
+// message was being sent. f must not block. Call OnWrite before Serve.
+func (c *Conn) OnWrite(f func(n int, large bool)) { c.onWrite = f }
 
 // SetTickTime replaces Config.TickTime. Use it when the peer's net_ticktime becomes known only after connecting. If
 // the value changes, an idle connection sends a tick immediately. SetTickTime does nothing if d is not positive or

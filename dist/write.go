@@ -138,7 +138,7 @@ func (c *Conn) writeNow() {
 	c.batch = c.out.take()
 	c.mu.Unlock()
 	n := c.socket.write(c.batch[0])
-	c.wrote(n)
+	c.wrote(n, false)
 	c.batch[0] = c.batch[0][n:]
 	if len(c.batch[0]) > 0 {
 		c.handOver() // the write loop writes the rest, and reports any error
@@ -150,11 +150,11 @@ func (c *Conn) writeNow() {
 	}
 }
 
-// wrote records that n bytes have been written.
-func (c *Conn) wrote(n int) {
+// wrote records that n bytes have been written; see OnWrite.
+func (c *Conn) wrote(n int, large bool) {
 	c.bytesOut.Add(uint64(n))
 	if c.onWrite != nil {
-		c.onWrite(n)
+		c.onWrite(n, large)
 	}
 }
 
@@ -225,8 +225,9 @@ func (c *Conn) flush(reason gen.Atom) bool {
 			}
 			return p == phaseOpen
 		}
+		large := len(c.batch) > 1 // complete frames share one buffer, so the others come from the lanes
 		n, err := c.batch.WriteTo(c.nc)
-		c.wrote(int(n))
+		c.wrote(int(n), large)
 		if err != nil {
 			c.hangup(reason, err)
 			return false

@@ -164,7 +164,8 @@ type Config struct {
 	// TLS are left alone, because Erlang already batches their writes.
 	//
 	// Likewise, once the node sends 1 MiB to such a peer within a second, it raises the peer's option buffer to 64 KiB, unless
-	// that is larger already. The peer then reads much faster, especially with TLS.
+	// that is larger already. The peer then reads much faster, especially with TLS. With TLS and OTP 29 or later, only
+	// messages above 256 KiB count, because small ones don't get faster there.
 	NoDelaySend bool
 
 	// MaxFrame is the maximum size of an incoming message in bytes. Larger messages are dropped; if the

@@ -53,6 +53,9 @@ func TestBufferIsRaisedWithTLS(t *testing.T) {
 		cert := ca.Issue("node.pem", []string{"127.0.0.1"}, certtest.IP("127.0.0.1"))
 		b := c.Beam("a", harness.MutualTLS(ca, cert))
 		g := startSource(t, c, b, "go", harness.WithCert(ca, cert))
+		require.NoError(t, g.Export("calc", "page", func() []byte { return make([]byte, 32<<10) }))
+		harness.EvalWithin(t, b, strconv.FormatBool(c.Release < "29"),
+			"[erpc:call('%s', calc, page, []) || _ <- lists:seq(1, 100)], "+bufferAfter+" =:= 65536", g.Name(), g.Name(), 0)
 		harness.EvalWithin(t, b, "65536", bufferAfter, g.Name(), 4)
 	})
 }

@@ -58,11 +58,18 @@ func (c *Conn) CountCall() {
 }
 
 // countWrite records that n bytes were written to the peer; see Config.SendsMuch.
-func (c *Conn) countWrite(n int) {
+func (c *Conn) countWrite(n int, large bool) {
+	if !large && c.prefersSmallBuffer() {
+		return
+	}
 	if becameBusy := c.written.add(n, busyBytes); becameBusy {
 		c.startHook(c.Peer.peers.cfg.SendsMuch)
 	}
 }
+
+// prefersSmallBuffer reports whether the peer receives small messages fastest with its default buffer. That is so with TLS
+// since OTP 29, whose default is 9 KiB: a larger buffer slows them down by a quarter, and only speeds up large messages.
+func (c *Conn) prefersSmallBuffer() bool { return c.TLS && c.Hello().Flags.Has(dist.FlagNativeRecords) }
 
 // startHook calls hook in a new goroutine, unless it is nil or the node is stopping.
 func (c *Conn) startHook(hook func(*Conn)) {
