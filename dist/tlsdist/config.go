@@ -39,7 +39,7 @@ type Config struct {
 	CAFile string
 
 	// OptFile is the path of the file that Erlang nodes are given with -ssl_dist_optfile. It cannot be
-	// combined with CertFile, KeyFile or CAFile. docs/reference.md lists the supported options and their defaults.
+	// combined with CertFile, KeyFile or CAFile. The package comment lists the supported options and their defaults.
 	OptFile string
 
 	// PlainNodes are [path.Match] patterns, such as "old@*", for the names of nodes that do not use TLS.

@@ -62,7 +62,7 @@ func TestErgoDocSnippetsMatchExample(t *testing.T) {
 	}
 }
 
-// ported is an actor that follows the advice in docs/ergo.md for erlang23.GenServer. When it receives {forward, To,
+// ported is an actor that follows the advice in examples/ergo/README.md for erlang23.GenServer. When it receives {forward, To,
 // Message}, it casts Message to To.
 type ported struct{ act.Actor }
 
