@@ -1,9 +1,13 @@
 package node
 
 import (
+	"context"
+	"embed"
+
 	"ergo.services/ergo/gen"
 
 	"gonode/etf"
+	"gonode/internal/otp/evaluate"
 	"gonode/node/internal/peers"
 	"gonode/node/internal/process"
 )
@@ -19,40 +23,35 @@ func (n *Node) requestDelaySend(c *peers.Conn) {
 	if n.cfg.NoDelaySend || c.TLS || !c.SinceOTP25() {
 		return
 	}
-	n.setPeerOption(c, "delay_send", true)
+	var result any
+	err := n.processes.CallFunction(n.ctx, c, process.FunctionCall{
+		Module: "net_kernel", Function: "setopts",
+		Args: etf.List{n.name, etf.List{etf.Tuple{gen.Atom("delay_send"), true}}},
+	}, &result)
+	n.log.Debug("requested delay_send", "peer", string(c.Name), "result", etf.FormatLimit(result, 100), "error", err)
 }
 
 // peerBuffer is the size in bytes that requestBuffer asks for.
 const peerBuffer = 64 << 10
 
+//go:embed buffer.erl
+var programs embed.FS
+
 // requestBuffer asks an Erlang node that receives much data from this node to read it in larger pieces; see
 // Config.NoDelaySend. By default, OTP 27 reads only 1,460 bytes at a time. The method returns when the peer has responded or
-// the connection has closed. A failure affects only performance.
+// the connection has closed. A failure, as with a Go node, affects only performance.
+//
+// One program both reads and sets the option, because each request waits behind the data that the peer is slow to read.
 func (n *Node) requestBuffer(c *peers.Conn) {
 	if n.cfg.NoDelaySend || !c.SinceOTP25() {
 		return
 	}
-	var current struct{ Buffer int }
-	err := n.processes.CallFunction(n.ctx, c, process.FunctionCall{
-		Module: "net_kernel", Function: "getopts",
-		Args: etf.List{n.name, etf.List{gen.Atom("buffer")}},
-	}, etf.OK(&current))
-	if err != nil { // as with a Go node, which has no such function
-		n.log.Debug("socket option not available", "peer", string(c.Name), "option", "buffer", "error", err)
-		return
+	call := func(ctx context.Context, module, function string, result any, args ...any) error {
+		f := process.FunctionCall{Module: gen.Atom(module), Function: gen.Atom(function), Args: args}
+		return n.processes.CallFunction(ctx, c, f, result)
 	}
-	if current.Buffer < peerBuffer {
-		n.setPeerOption(c, "buffer", peerBuffer)
-	}
-}
-
-// setPeerOption sets a socket option on the peer's end of a connection.
-func (n *Node) setPeerOption(c *peers.Conn, option gen.Atom, value any) {
+	program := evaluate.Program{Files: programs, Name: "buffer.erl"}
 	var result any
-	err := n.processes.CallFunction(n.ctx, c, process.FunctionCall{
-		Module: "net_kernel", Function: "setopts",
-		Args: etf.List{n.name, etf.List{etf.Tuple{option, value}}},
-	}, &result)
-	n.log.Debug("requested socket option", "peer", string(c.Name), "option", string(option),
-		"result", etf.FormatLimit(result, 100), "error", err)
+	err := program.Run(n.ctx, call, map[string]any{"Node": n.name, "Size": peerBuffer}, &result)
+	n.log.Debug("requested a larger buffer", "peer", string(c.Name), "result", etf.FormatLimit(result, 100), "error", err)
 }
