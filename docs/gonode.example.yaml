@@ -24,7 +24,7 @@ tick_time: 60s                   # time after which a silent node is considered 
 setup_time: 7s                   # timeout for establishing a connection, like net_setuptime
 mesh_interval: 5s                # how often to query connected nodes for other members, or never (the default for hidden nodes)
 send_limit: 1MiB                 # amount of data that can be queued for one node before senders block
-no_delay_send: false             # don't ask Erlang nodes that make many calls to batch their writes to this node (delay_send)
+no_delay_send: false             # don't ask Erlang nodes to set the socket options delay_send and buffer on busy connections
 max_frame: 128MiB                # maximum size of a message; the default is lower in a small container
 max_handshakes: 512              # maximum number of concurrent handshakes
 max_calls: 10000                 # maximum number of running calls to exported functions

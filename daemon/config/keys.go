@@ -124,7 +124,7 @@ func (c *Config) options() []option {
 		key(&n.SendLimit, into(input.Size), `config:"send_limit" default:"1MiB"
 			help:"amount of data that can be queued for one node before senders block"`),
 		key(&n.NoDelaySend, nil, `config:"no_delay_send" default:"false"
-			help:"don't ask Erlang nodes that make many calls to batch their writes to this node (delay_send)"`),
+			help:"don't ask Erlang nodes to set the socket options delay_send and buffer on busy connections"`),
 		key(&n.MaxFrame, into(input.Size), fmt.Sprintf(`config:"max_frame" default:"%dMiB" example:"128MiB"
 			help:"maximum size of a message; the default is lower in a small container"`, node.DefaultMaxFrame()>>20)),
 		key(&n.MaxHandshakes, nil, `config:"max_handshakes" default:"512" help:"maximum number of concurrent handshakes"`),

@@ -30,5 +30,5 @@
 //   - server_name_indication: It sets the name that certificates must contain. disable accepts any name.
 //   - customize_hostname_check: Wildcard certificates are accepted even without it.
 //
-// Options that don't affect the peer, such as log_level, are ignored. Any other option, such as ktls, is an error.
+// Options that don't affect the peer, such as log_level and buffer, are ignored. Any other option, such as ktls, is an error.
 package tlsdist

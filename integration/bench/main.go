@@ -29,6 +29,8 @@
 //     it can't be reused before the next garbage collection. Reading fragments directly into that memory, with or
 //     without clearing it first, only moves the cache misses from the copy to the system call.
 //   - 1 MiB binaries out: the BEAM's read. A Go string is written from where it lies; a []byte is copied once.
+//   - Small calls during a large reply: the data that is already in the kernel's send buffer, up to 4 MiB. In some rounds,
+//     the caller's node stalls for longer by itself, while it decodes the reply into memory that it hasn't used before.
 //   - Peak memory: binaries that have arrived while the garbage collector waits for a core.
 package main
 

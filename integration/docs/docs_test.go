@@ -56,8 +56,6 @@ var testedElsewhere = map[string]string{
 var notRun = map[string]string{
 	"make ":                            "make demo is integration/demo, and the others are tests",
 	"go run ./examples/geo":            "TestReadme builds and runs it",
-	"go run ./integration/bench":       "takes minutes; integration/bench has a test of its own",
-	"go test -run '^$' -bench":         "is a benchmark",
 	"GONODE_TEST=":                     "a test that takes minutes",
 	"mix gonode.gen ":                  "needs a Mix project, which integration/run has",
 	"gonode client ":                   "TestGeneratedModules runs it with the service",
