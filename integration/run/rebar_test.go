@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -73,7 +74,7 @@ func TestRebar3Example(t *testing.T) {
 func TestReleaseUpgrade(t *testing.T) {
 	needs.Rebar(t)
 	t.Parallel()
-	p := copyRebarExample(t, harness.Newest(t)[0])
+	p := copyRebarExample(t, slices.Max(needs.Erlang(t)))
 	current := p.read("src/gonode_child.erl")
 	p.write("src/gonode_child.erl", harness.ReadFile(t, releasedErlangChild))
 	script := buildRebarRelease(p)
@@ -81,6 +82,9 @@ func TestReleaseUpgrade(t *testing.T) {
 	first := r.nextChild()
 	r.awaitFirstCall()
 	p.write("src/gonode_child.erl", current)
+	// To save time, the later releases reuse the executable, and their archives leave out what is already installed.
+	p.edit("rebar.config", `\{pre_hooks.*`, "")
+	p.edit("rebar.config", `\{mode, prod\}`, "{mode, minimal}, {system_libs, false}")
 
 	upgrade := func(from, to, instructions string) {
 		p.edit("rebar.config", regexp.QuoteMeta(from), to)
