@@ -27,12 +27,12 @@ func distantFiles(t *testing.T, n *node.Node, elixir *nodetest.Peer) {
 	elixir.Delay(20 * time.Millisecond)
 }
 
-// lastBatch reads 14 batches from a stream with a pause after each, and returns the size of the last one in KiB.
-func lastBatch(elixir *nodetest.Peer, stream gen.PID, pause time.Duration) int {
+// lastBatch reads 14 batches from a stream, calls consume after each, and returns the size of the last one in KiB.
+func lastBatch(elixir *nodetest.Peer, stream gen.PID, consume func()) int {
 	var chunks [][]byte
 	for range 14 {
 		elixir.Call(stream, `{:next, :infinity}`).Store(etf.OK(&chunks))
-		time.Sleep(pause)
+		consume()
 	}
 	return len(bytes.Join(chunks, nil)) >> 10
 }
@@ -47,10 +47,10 @@ func TestWindowGrowsOnlyWhileConsumerKeepsUp(t *testing.T) {
 		n, elixir := nodetest.Pair(t)
 		distantFiles(t, n, elixir)
 		stream := openFile(elixir, `:reader`)
-		require.Equal(t, 64, lastBatch(elixir, stream, 50*time.Millisecond))
-		require.Equal(t, 1024, lastBatch(elixir, stream, 0))
-		require.Equal(t, 64, lastBatch(elixir, stream, time.Second))
-		require.Equal(t, 64, lastBatch(elixir, openFile(elixir, `:iterator`), 0))
+		require.Equal(t, 64, lastBatch(elixir, stream, func() { time.Sleep(50 * time.Millisecond) }))
+		require.Equal(t, 1024, lastBatch(elixir, stream, func() {}))
+		require.Equal(t, 64, lastBatch(elixir, stream, func() { time.Sleep(time.Second) }))
+		require.Equal(t, 64, lastBatch(elixir, openFile(elixir, `:iterator`), func() {}))
 	})
 }
 
@@ -59,10 +59,10 @@ func TestLargeWindowsShareAnAllowance(t *testing.T) {
 		n, elixir := smallNode(t)
 		distantFiles(t, n, elixir)
 		first := openFile(elixir, `:reader`)
-		require.Equal(t, 1024, lastBatch(elixir, first, 0))
+		require.Equal(t, 1024, lastBatch(elixir, first, func() {}))
 		second := openFile(elixir, `:reader`)
-		require.Equal(t, 128, lastBatch(elixir, second, 0))
+		require.Equal(t, 128, lastBatch(elixir, second, func() {}))
 		require.NoError(t, elixir.Node.Exit(gen.PID{}, first, gen.Atom("shutdown")))
-		require.Equal(t, 1024, lastBatch(elixir, second, 0))
+		require.Equal(t, 1024, lastBatch(elixir, second, func() {}))
 	})
 }
