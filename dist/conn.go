@@ -52,6 +52,7 @@ type Conn struct {
 	out           queue         // outgoing messages
 	room          chan struct{} // closed to wake blocked Send calls; nil if none is waiting
 	blocked       int           // number of Send calls that wait with an encoded signal
+	overtaken     bool          // since the queue became full, Send has queued a signal without waiting; see Flush
 	excess        int           // queued bytes counted against Config.Budget
 	writing       bool          // whether a goroutine, called the writer, is draining the queue; see write.go
 	policy        writePolicy   // decides which goroutine becomes the next writer
@@ -177,6 +178,24 @@ func (c *Conn) AwaitRoom(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.await(ctx, func() bool { return !c.full() })
+}
+
+// Flush waits for the large messages that Send has let other signals overtake, until the queue is below Config.SendLimit.
+// Call it before Close, which may not leave them enough time. It gives up if the peer stops reading or ctx is done, and
+// later messages don't prolong it.
+func (c *Conn) Flush(ctx context.Context) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	end := c.bytesOut.Load() + uint64(c.out.pending())
+	for c.overtaken && c.full() && c.bytesOut.Load() < end {
+		last := c.progress
+		limited, cancel := context.WithDeadline(ctx, last.Add(c.cfg.closeTime))
+		_ = c.await(limited, func() bool { return !c.full() || c.progress.After(last) })
+		cancel()
+		if ctx.Err() != nil || !c.progress.After(last) {
+			return
+		}
+	}
 }
 
 // await waits until hasRoom returns true. The caller holds mu, which is released while waiting.

@@ -165,9 +165,14 @@ const (
 	FlagNativeRecords      Flags = 1 << 38
 )
 
-// FlagVisitor is gonode's own flag, which other kinds of nodes ignore. A hidden node sets it when it connects, to say that
-// it is a short-lived tool and no member of the cluster. The bit is far above those that OTP uses.
-const FlagVisitor Flags = 1 << 57
+// These are gonode's own flags, which other kinds of nodes ignore. Their bits are far above those that OTP uses.
+const (
+	// FlagSmallFrames says that a node accepts less than 2 MiB in one message, so that streams must send it small batches.
+	FlagSmallFrames Flags = 1 << 56
+
+	// FlagVisitor says that a hidden node connects as a short-lived tool, and is no member of the cluster.
+	FlagVisitor Flags = 1 << 57
+)
 
 const (
 	// Mandatory contains the flags a peer must have set. All releases since OTP 23 set them.

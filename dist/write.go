@@ -71,6 +71,9 @@ func (c *Conn) addToQueue(e *encoder, w waiter) error {
 	if err := c.out.add(e); err != nil {
 		return err
 	}
+	if wasFull && w.ctx != nil {
+		c.overtaken = true
+	}
 	if !wasFull && c.full() {
 		c.progress = time.Now()
 	}
@@ -168,6 +171,9 @@ func (c *Conn) finish() bool {
 	pending := c.out.pending()
 	if pending-c.cfg.SendLimit < c.excess { // the backlog has shrunk, so refund the budget; checkBacklog charges it
 		c.count(pending)
+	}
+	if !c.full() {
+		c.overtaken = false
 	}
 	if c.hasRoomForFrames() {
 		c.makeRoom()

@@ -327,6 +327,9 @@ func (c Config) complete() (Config, error) {
 	if c.Hidden {
 		c.Flags &^= dist.FlagPublished
 	}
+	if c.MaxFrame > 0 && c.MaxFrame < 2<<20 {
+		c.Flags |= dist.FlagSmallFrames
+	}
 	c.completeDialing()
 	if err := c.checkPatterns(); err != nil {
 		return c, err

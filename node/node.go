@@ -332,11 +332,24 @@ func (n *Node) stop(ctx context.Context) error {
 	n.ergo.Shutdown(ctx, n.peers.Abort)
 	n.services.Close()
 
+	n.flushConnections(ctx)
 	n.processes.Drainer.Linger(ctx)
 	n.await(ctx, "connections", func() { n.peers.Close(ctx) })
 	err := ctx.Err()
 	n.release(ctx)
 	return err
+}
+
+// flushConnections lets large messages leave, using at most three quarters of the time until ctx's deadline.
+func (n *Node) flushConnections(ctx context.Context) {
+	if deadline, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)*3/4)
+		defer cancel()
+	}
+	for _, c := range n.peers.Conns() {
+		c.Flush(ctx)
+	}
 }
 
 // refuseNewWork keeps the node from starting processes and making connections.

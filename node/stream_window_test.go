@@ -66,3 +66,18 @@ func TestLargeWindowsShareAnAllowance(t *testing.T) {
 		require.Equal(t, 1024, lastBatch(elixir, second, func() {}))
 	})
 }
+
+func TestWindowStaysSmallForNodeWithLowMaxFrame(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, elixir := nodetest.Pair(t)
+		distantFiles(t, n, elixir)
+		consumer := nodetest.Start(t, func(c *node.Config) { c.MaxFrame = 256 << 10 })
+		var stream gen.PID
+		files := gen.ProcessID{Name: "files", Node: gen.Atom(n.Name())}
+		require.NoError(t, consumer.Call(t.Context(), files, gen.Atom("reader"), etf.OK(&stream)))
+		for range 20 {
+			time.Sleep(10 * time.Millisecond)
+			require.NoError(t, consumer.Call(t.Context(), stream, etf.Tuple{gen.Atom("next"), 1000}, etf.OK(nil)))
+		}
+	})
+}

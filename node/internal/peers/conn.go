@@ -243,6 +243,13 @@ func (c *Conn) AwaitRoom(ctx context.Context) error {
 	return nil
 }
 
+// Flush waits for large messages that other signals have overtaken; see dist.Conn.Flush.
+func (c *Conn) Flush(ctx context.Context) {
+	if wire := c.wire.Load(); wire != nil {
+		wire.Flush(ctx)
+	}
+}
+
 // Post sends a signal without blocking. Use it in Processes.Signal and while holding a lock.
 func (c *Conn) Post(sig *dist.Signal) error {
 	wire, full, err := c.route(sig)

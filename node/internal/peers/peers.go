@@ -186,6 +186,7 @@ func (ps *Peers) Disconnect(name gen.Atom) bool {
 	if c == nil || c.isSelf {
 		return false
 	}
+	c.Flush(ps.ctx)
 	c.Close(dist.ErrDisconnect)
 	<-c.gone
 	return true

@@ -124,7 +124,7 @@ func (d *downloadCore) parse(in *process.Inbound) (request, error) {
 
 func (d *downloadCore) onRequest(r request) {
 	d.limit = r.limit
-	if d.ahead != nil {
+	if d.ahead != nil && r.acceptsLargeBatches() {
 		window := d.ahead.resize(maxWindow+d.lease.extension, d.lease.unread, time.Now())
 		d.lease.extend(window - maxWindow)
 	}

@@ -1,6 +1,10 @@
 package serve
 
-import "time"
+import (
+	"time"
+
+	"gonode/dist"
+)
 
 // maxReadAhead limits the window of a download from an io.Reader, including its extension.
 const maxReadAhead = 1 << 20
@@ -34,4 +38,9 @@ func (a *readAhead) resize(window, unread int, now time.Time) int {
 		return min(2*window, maxReadAhead)
 	}
 	return window
+}
+
+// acceptsLargeBatches reports whether the consumer's node can receive a reply with maxReadAhead bytes of items.
+func (r request) acceptsLargeBatches() bool {
+	return r.Conn == nil || !r.Conn.Hello().Flags.Has(dist.FlagSmallFrames)
 }

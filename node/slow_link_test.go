@@ -1,0 +1,58 @@
+package node_test
+
+import (
+	"context"
+	"net"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gonode/node"
+	"gonode/node/nodetest"
+)
+
+// slowLink writes one megabyte a second.
+type slowLink struct{ net.Conn }
+
+func (l slowLink) Write(b []byte) (int, error) {
+	time.Sleep(time.Duration(len(b)) * time.Microsecond)
+	return l.Conn.Write(b)
+}
+
+func dialSlowLinks(c *node.Config) {
+	dial := c.Dial
+	c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+		nc, err := dial(ctx, address)
+		return slowLink{nc}, err
+	}
+}
+
+func TestLargeMessageThatCallHasOvertakenIsNotLost(t *testing.T) {
+	for _, end := range []string{"Shutdown", "Disconnect"} {
+		t.Run(end, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				a, b := nodetest.Start(t, dialSlowLinks), nodetest.Start(t)
+				from, err := a.Mailbox("")
+				require.NoError(t, err)
+				to, err := b.Mailbox("")
+				require.NoError(t, err)
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+
+				require.NoError(t, a.Connect(ctx, b.Name()))
+				require.NoError(t, from.Send(ctx, to.PID(), make([]byte, 12<<20)))
+				_, err = a.Ping(ctx, b.Name())
+				require.NoError(t, err)
+				if end == "Shutdown" {
+					require.NoError(t, a.Shutdown(ctx))
+				} else {
+					require.True(t, a.Disconnect(b.Name()))
+				}
+				_, err = to.Receive(ctx)
+				require.NoError(t, err)
+			})
+		})
+	}
+}
