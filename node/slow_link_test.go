@@ -9,15 +9,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gonode/internal/util/pace"
 	"gonode/node"
 	"gonode/node/nodetest"
 )
 
-// slowLink writes one megabyte a second.
+// slowLink writes one megabyte a second. It is only used with synctest's clock.
 type slowLink struct{ net.Conn }
 
 func (l slowLink) Write(b []byte) (int, error) {
-	time.Sleep(time.Duration(len(b)) * time.Microsecond)
+	pace.Sleep(context.Background(), time.Duration(len(b)) * time.Microsecond)
 	return l.Conn.Write(b)
 }
 

@@ -293,6 +293,9 @@ func (r *role) loadAuthorities(read func(string) ([]byte, error)) ([]byte, error
 	return file, nil
 }
 
+// ErrKeyPair is wrapped by the error for a certificate and a key that are damaged, or don't belong together.
+var ErrKeyPair = errors.New("invalid key pair")
+
 func loadKeyPair(certfile, keyfile string, read func(string) ([]byte, error)) (tls.Certificate, error) {
 	cert, err := read(certfile)
 	if err != nil {
@@ -310,7 +313,7 @@ func loadKeyPair(certfile, keyfile string, read func(string) ([]byte, error)) (t
 	}
 	pair, err := tls.X509KeyPair(cert, key)
 	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("certificate %s and key %s: %w", certfile, keyfile, err)
+		return tls.Certificate{}, fmt.Errorf("%w: certificate %s and key %s: %w", ErrKeyPair, certfile, keyfile, err)
 	}
 	return pair, nil
 }

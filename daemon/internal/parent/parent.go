@@ -105,10 +105,12 @@ func (p *Parent) Watch(stdin io.Reader) context.Context {
 
 // Join waits until n is connected to the parent, and then sends the parent the "started" message.
 func (p *Parent) Join(ctx context.Context, n *node.Node) (err error) {
-	p.epmdModule.Store(p.newEPMDModule(n))
+	module := p.newEPMDModule(n)
+	p.epmdModule.Store(module)
 	if err := p.connect(ctx, n); err != nil {
 		return fmt.Errorf("join the parent: %w", err)
 	}
+	module.isCustom(node.NoConnect(ctx)) // ask now, so that later lookups don't depend on a responsive parent
 	if p.box, err = n.Mailbox(""); err != nil {
 		return err
 	}

@@ -29,11 +29,22 @@ func (p *Parent) inheritTLS(cfg *node.Config) {
 	}
 	cfg.TLS.OptFile = optfile
 	cfg.TLS.Like = &tlsdist.ErlangNode{Options: p.flags["-ssl_dist_opt"], BeforeOTP26: isBeforeOTP26(os.Getenv("BINDIR"))}
-	if _, err := tlsdist.New(cfg.TLS, cfg.Name, nil); err != nil {
-		cmp.Or(cfg.Logger, slog.Default()).Warn("can't use the parent's TLS options; connecting only to the parent", "error", err,
-			"hint", "in the child's env option, set GONODE_TLS_OPTFILE to a file with options that gonode supports")
-		isolate(cfg)
+	_, err := tlsdist.New(cfg.TLS, cfg.Name, nil)
+	if err == nil {
+		return
 	}
+	if optfile != "" && mayBeRotating(err) { // the start fails, and the parent tries again
+		return
+	}
+	cmp.Or(cfg.Logger, slog.Default()).Warn("can't use the parent's TLS options; connecting only to the parent", "error", err,
+		"hint", "in the child's env option, set GONODE_TLS_OPTFILE to a separate file with options that gonode supports")
+	isolate(cfg)
+}
+
+// mayBeRotating reports whether an error can occur while certificate files are being replaced.
+func mayBeRotating(err error) bool {
+	_, isUnreadable := errors.AsType[*os.PathError](err)
+	return isUnreadable || errors.Is(err, tlsdist.ErrKeyPair)
 }
 
 // hasOwnTLS reports whether cfg has other files than the parent's options file, which the parent itself configures.

@@ -23,7 +23,10 @@ func TestInheritTLS(t *testing.T) {
 		{name: "own certificate", flags: unsupported, own: tlsdist.Config{CertFile: "a"}, want: tlsdist.Config{CertFile: "a"}},
 		{name: "own file", flags: unsupported, own: tlsdist.Config{OptFile: "a"}, want: tlsdist.Config{OptFile: "a"}},
 		{name: "unsupported", flags: unsupported, isolated: true},
-		{name: "missing file", flags: "-proto_dist inet_tls -ssl_dist_optfile ./a", own: tlsdist.Config{OptFile: "a"}, isolated: true},
+		{
+			name: "a missing file may come back", flags: "-proto_dist inet_tls -ssl_dist_optfile ./a", own: tlsdist.Config{OptFile: "a"},
+			want: tlsdist.Config{OptFile: "./a", Like: &tlsdist.ErlangNode{}},
+		},
 		{name: "no options", flags: "-proto_dist inet_tls", bindir: "/erts-14.0/bin", isolated: true},
 		{
 			name: "OTP 25", flags: "-proto_dist inet_tls -ssl_dist_opt server_depth 1 -- other", bindir: "/erts-13.2/bin",
