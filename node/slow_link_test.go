@@ -18,7 +18,7 @@ import (
 type slowLink struct{ net.Conn }
 
 func (l slowLink) Write(b []byte) (int, error) {
-	pace.Sleep(context.Background(), time.Duration(len(b)) * time.Microsecond)
+	pace.Sleep(context.Background(), time.Duration(len(b))*time.Microsecond)
 	return l.Conn.Write(b)
 }
 
