@@ -51,3 +51,17 @@ func TestProbeOfHungMemberBreaksNoCall(t *testing.T) {
 		harness.EvalWithin(t, a, "['go@127.0.0.1']", "nodes(connected)")
 	})
 }
+
+// A process that is always in a call must not keep the probe open until it times out.
+func TestProbeSucceedsDespiteSteadyCaller(t *testing.T) {
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		a, _ := c.Beam("a"), c.Beam("b")
+		g := c.GoNode("go", func(cfg *node.Config) { cfg.Hidden = true })
+		a.Eval(t, `true = net_kernel:hidden_connect_node('b@127.0.0.1'),
+			spawn(fun Call() -> rpc:call('b@127.0.0.1', timer, sleep, [170]), Call() end)`)
+		probe := form.Request{Kind: form.Probe, From: a.Name(), To: named("b")}
+		answer, err := form.Asker{RPC: g.RPC, Self: g.Name()}.Ask(t.Context(), probe)
+		require.NoError(t, err)
+		require.Equal(t, probe.To, answer.Reached)
+	})
+}

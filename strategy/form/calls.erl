@@ -1,7 +1,7 @@
 %% Waits for the replies to this node's calls to another node.
 %%
 %% Defines: AwaitCalls
-%% Cost:    One look at each of up to 100,000 processes, and a wait of up to 5 seconds.
+%% Cost:    A ping, one look at each of up to 100,000 processes, and a wait of up to a second.
 
 %% Returns the processes that are waiting in a gen_server call or an RPC. There may be many
 %% processes, so the loops are left to compiled functions.
@@ -24,20 +24,41 @@ MonitoredNodes = fun(Pid) ->
     end
 end,
 
-%% The first pause also lets quick calls in the other direction finish.
-AwaitCallers = fun AwaitCallers(Node, Pids, Deadline) ->
-    timer:sleep(100),
-    Callers = [Pid || Pid <- InCall(Pids), lists:member(Node, MonitoredNodes(Pid))],
-    case Callers =/= [] andalso erlang:monotonic_time(millisecond) < Deadline of
-        true -> AwaitCallers(Node, Callers, Deadline);
-        false -> ok
+%% An RPC has no monitor until the other node has confirmed it, which takes one round trip. Unlike
+%% net_adm:ping/1, this never opens a connection.
+AwaitRoundTrip = fun(Node) ->
+    Tag = make_ref(),
+    Ping = {'$gen_call', {self(), Tag}, {is_auth, node()}},
+    erlang:send({net_kernel, Node}, Ping, [noconnect, nosuspend]) =:= ok andalso
+        receive {Tag, _} -> true after 100 -> false end
+end,
+
+Reductions = fun(Pids) ->
+    [{Pid, Count} || Pid <- Pids, {reductions, Count} <- [process_info(Pid, reductions)]]
+end,
+
+PollUntil = fun PollUntil(IsDone, Deadline) ->
+    case IsDone() orelse erlang:monotonic_time(millisecond) >= Deadline of
+        true -> ok;
+        false -> timer:sleep(5), PollUntil(IsDone, Deadline)
     end
 end,
 
-%% 5 seconds is the default timeout of a gen_server call. Later callers don't prolong the wait.
+%% A process's next call looks just like its pending one. So the calls count as answered once the
+%% node has sent something and every caller has run.
+AwaitReplies = fun(Node, Deadline) ->
+    AwaitRoundTrip(Node),
+    Received = net_kernel:node_info(Node, in),
+    Callers = [Pid || Pid <- InCall(processes()), lists:member(Node, MonitoredNodes(Pid))],
+    Before = Reductions(Callers),
+    AreAnswered = fun() ->
+        Before -- Reductions(Callers) =:= Before andalso net_kernel:node_info(Node, in) =/= Received
+    end,
+    Callers =:= [] orelse PollUntil(AreAnswered, Deadline)
+end,
+
+%% The wait must end well within probeTime and probeValidFor, or the probes would be repeated.
 AwaitCalls = fun(Node) ->
-    case erlang:system_info(process_count) =< 100000 of
-        true -> AwaitCallers(Node, processes(), erlang:monotonic_time(millisecond) + 5000);
-        false -> ok
-    end
+    erlang:system_info(process_count) =< 100000 andalso
+        AwaitReplies(Node, erlang:monotonic_time(millisecond) + 1000)
 end,
