@@ -58,3 +58,33 @@ func TestSilentOnlyAddressSuggestsHeadlessService(t *testing.T) {
 	})
 	require.Contains(t, decision(t, decisions, engine.KindFailed, "shop@127.0.0.9").Reason, "headless")
 }
+
+func TestVirtualAddressCheckSparesRefusingNode(t *testing.T) {
+	for _, tt := range []struct {
+		basename string
+		dials    int32
+	}{
+		{basename: "", dials: 0}, // the node is named explicitly
+		{basename: "shop", dials: 1},
+	} {
+		type checkKey struct{}
+		var dials atomic.Int32
+		source := make(fakeStrategy)
+		n := start(t, "go@127.0.0.1", 0, discovers(source, engine.PruneNever), func(cfg *Config) {
+			cfg.EPMD = epmd.None
+			cfg.Dial = func(ctx context.Context, _ string) (net.Conn, error) {
+				if ctx.Value(checkKey{}) != nil {
+					dials.Add(1)
+				}
+				return nil, net.ErrClosed
+			}
+		})
+		decisions := n.Events().Subscribe(t.Context(), events.Discovery())
+		source <- strategy.Set{Nodes: []strategy.Node{{Name: "shop@127.0.0.9", Address: "127.0.0.9:9100", Basename: tt.basename}}}
+		decision(t, decisions, engine.KindFailed, "shop@127.0.0.9")
+		for range 2 {
+			n.checkVirtualAddress(context.WithValue(t.Context(), checkKey{}, true), "shop@127.0.0.9", "shop@127.0.0.2")
+		}
+		require.Equal(t, tt.dials, dials.Load())
+	}
+}

@@ -298,6 +298,15 @@ func (e *Engine) IsGuess(listed string) bool {
 	return t != nil && slices.ContainsFunc(t.wants, func(w Want) bool { return w.Address != "" && strategy.IsPattern(w.basename) })
 }
 
+// MayBeVirtual reports whether the listed node's host may be the virtual address of a service: the node has never been
+// connected, and a source that finds hosts rather than names has found nothing else.
+func (e *Engine) MayBeVirtual(listed string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	t := e.core.targets[listed]
+	return t != nil && e.core.mayBeVirtual(t)
+}
+
 // MayBeAlias reports whether the listed name may refer to the same node as another listed name, because the
 // two differ only in that one has an IPv4 address and the other an IPv6 address. It returns false once a node
 // with that name has been connected.
