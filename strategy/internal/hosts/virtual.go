@@ -3,6 +3,7 @@ package hosts
 import (
 	"errors"
 	"net"
+	"strings"
 	"syscall"
 
 	"gonode/internal/util/syserr"
@@ -29,5 +30,21 @@ func (e onlyHostError) Error() string { return e.error.Error() + "; " + onlyHost
 
 func (e onlyHostError) Unwrap() error { return e.error }
 
-// Advice returns the cause and the remedy, which commands print separately.
-func (e onlyHostError) Advice() (cause, remedy string) { return e.error.Error(), onlyHostRemedy }
+// Advice returns the cause and the remedy, which commands print separately. The wrapped error's remedy comes first, because
+// the host may have nothing to do with Kubernetes.
+func (e onlyHostError) Advice() (cause, remedy string) {
+	type adviser interface {
+		error
+		Advice() (cause, remedy string)
+	}
+	inner, ok := errors.AsType[adviser](e.error)
+	if !ok {
+		return e.error.Error(), onlyHostRemedy
+	}
+	cause, remedy = inner.Advice()
+	cause = strings.Replace(e.error.Error(), inner.Error(), cause, 1) // keeps the context around inner
+	if remedy == "" {
+		return cause, onlyHostRemedy
+	}
+	return cause, remedy + "; " + onlyHostRemedy
+}
