@@ -78,6 +78,7 @@ const (
 	BasisHost                   // the name comes from epmd, on a host that is listed for running a member, as in DNS
 	BasisEPMD                   // the name comes from epmd, on a host that may run any nodes or none
 	BasisHeartbeat              // like BasisName, but the node has announced itself, so it was running recently
+	BasisPattern                // like BasisHost, but the name also matches a pattern with which the user has selected the members
 )
 
 // IsPattern reports whether basename contains wildcards.

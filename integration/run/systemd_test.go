@@ -25,7 +25,7 @@ func TestSystemdUnitsAreValidAndHardened(t *testing.T) {
 	}
 }
 
-// The systemd units for users' own programs must match gonode's units, except for names and paths.
+// The systemd units for users' own programs must match gonode's units, except for names, paths and inspection.
 func TestUnitsForOtherProgramsMatchGonodeUnits(t *testing.T) {
 	comments := regexp.MustCompile(`(?m)^(#|Description=).*\n`)
 	settings := func(name string) string {
@@ -35,7 +35,8 @@ func TestUnitsForOtherProgramsMatchGonodeUnits(t *testing.T) {
 		"gonode run", "/usr/local/bin/%p", "gonode epmd", "/usr/local/bin/%i epmd",
 		"gonode-epmd.service", "gonode-epmd@%p.service", "gonode", "%p",
 	)
-	require.Equal(t, forProgram.Replace(settings("gonode.service")), settings("program@.service"))
+	program := strings.Replace(settings("program@.service"), "Environment=GONODE_NO_INSPECT=true\n", "", 1)
+	require.Equal(t, forProgram.Replace(settings("gonode.service")), program)
 	require.Equal(t, forProgram.Replace(settings("gonode-epmd.service")), settings("gonode-epmd@.service"))
 }
 

@@ -77,7 +77,7 @@ type target struct {
 	up      bool
 	hidden  bool // a hidden node does not count as a member
 	named   bool // a source has listed the node, and not just because it is registered with epmd, as shells are too
-	byHost  bool // a source has listed the node with strategy.BasisHost
+	byHost  bool // a source has listed the node with strategy.BasisHost or BasisPattern
 	via     Via
 	since   time.Time // when it came up or went down; zero if it was never up
 	flaps   int       // consecutive connections that lasted less than stableAfter

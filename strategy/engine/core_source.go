@@ -275,6 +275,9 @@ func (c *core) add(s *source, name string, n strategy.Node, now time.Time) {
 			t.named = true
 		case strategy.BasisHost:
 			t.byHost = true
+		case strategy.BasisPattern:
+			t.named = true
+			t.byHost = true
 		}
 	}
 	c.record(t, events.Decision{Time: now, Kind: KindWanted, Source: s.Name, Reason: n.Origin})

@@ -91,10 +91,12 @@ func (s *script) event(event string, args []string, now time.Time) error {
 	switch event {
 	case "set":
 		s.publish(args[0], strategy.Set{Nodes: nodesOf(args[1:])}, now)
-	case "registered", "onhost":
+	case "registered", "onhost", "matched":
 		nodes := nodesOf(args[1:])
 		for i := range nodes {
-			nodes[i].Basis = map[string]strategy.Basis{"registered": strategy.BasisEPMD, "onhost": strategy.BasisHost}[event]
+			nodes[i].Basis = map[string]strategy.Basis{
+				"registered": strategy.BasisEPMD, "onhost": strategy.BasisHost, "matched": strategy.BasisPattern,
+			}[event]
 		}
 		s.publish(args[0], strategy.Set{Nodes: nodes}, now)
 	case "partial":

@@ -120,9 +120,9 @@ func (c *core) timedOut(name string, now time.Time) {
 		return
 	}
 	c.wentDown(name, now)
-	wasAloneOnHost := t.byHost && c.hosts[hostOf(name)] == 0 // so the host was listed because of this node
+	mayBeShell := t.via == ViaPeer && c.hosts[hostOf(name)] > 0 // another node explains why the host is listed
 	switch {
-	case !t.hidden, t.named, wasAloneOnHost, t.via == ViaApplication:
+	case !t.hidden, t.named, t.byHost && !mayBeShell, t.via == ViaApplication:
 		t.outage.warned = true
 		t.outage.overdue = true
 		c.log(logEntry{level: slog.LevelWarn, message: "node stopped responding", about: events.Decision{Node: name}, attrs: []slog.Attr{

@@ -347,7 +347,7 @@ func (e *Engine) WasNamed(name string) bool {
 	return t != nil && t.named
 }
 
-// WasFoundByHost reports whether a source has listed the node with [strategy.BasisHost].
+// WasFoundByHost reports whether a source has listed the node with [strategy.BasisHost] or [strategy.BasisPattern].
 func (e *Engine) WasFoundByHost(name string) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

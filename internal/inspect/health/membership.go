@@ -48,7 +48,8 @@ const (
 // application then only becomes a member if it is named like one and also replaces one or stays for ten minutes.
 //
 // A name that a strategy has read from epmd isn't listed by name. But DNS and Kubernetes list a host because it runs a member,
-// so a node there counts as listed, unless it runs beside a member with another role and has no application of its own.
+// so a node there counts as listed, unless it joins later, runs no application, and has a member with another role beside it.
+// A node that matches a basename other than * always counts as listed.
 //
 // # Crash loops
 //

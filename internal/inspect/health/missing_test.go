@@ -50,7 +50,7 @@ func replay(t *testing.T, steps []string) (r *Membership, at time.Time) {
 				if i == 0 {
 					running[name].Pulses[0].Started = at.Add(-time.Hour)
 				}
-				listed[name] = strings.Contains(name, "@listed")
+				listed[name] = strings.Contains(name, "@listed") || strings.Contains(name, "@dns")
 				for word, change := range traits {
 					if strings.Contains(name, word) {
 						change(running[name])
@@ -105,9 +105,14 @@ func TestLostNodesAreMissingUntilReplaced(t *testing.T) {
 		{"a shell that was connected from the start leaves", []string{"0 : a1 x1", "2 : a1"}, ""},
 		{"no node runs an application", []string{"0 : x1 x2", "1 : x1 x2 x3", "2 : x1"}, "x2"},
 		{"a shell leaves a listed host", []string{"0 : a1@dns", "1 : a1@dns x1@dns", "2 : a1@dns"}, ""},
-		{"shells were there from the start", []string{"0 : z1@dns x1@dns x2@dns", "1 : z1@dns x1@dns x2@dns", "2 : z1@dns"}, ""},
+		{"two shells leave a listed host", []string{"0 : z1@dns", "1 : z1@dns x1@dns x2@dns", "2 : z1@dns"}, ""},
+		{"an old node without an application is killed", []string{"0 : a1@dns x1@dns", "1 : a1@dns x1@dns", "2 : a1@dns"}, "x1@dns"},
+		{"a member gets a neighbor, and is killed", []string{"0 : a1", "1 : a1 x1@dns", "2 : a1 x1@dns b1@dns", "3 : a1 x1@dns b1@dns", "4 : a1 b1@dns"}, "x1@dns"},
+		{"green is killed on blue's host", []string{
+			"0 : a1@dns a2@dns", "1 a1@dns a2@dns: a1@dns a2@dns a-green1@dns a-green2@dns", "2 : a-green1@dns a-green2@dns", "3 : a-green2@dns",
+		}, "a-green1@dns"},
 		{"a shell visits the host of a crashed node", []string{"0 : a1@dns", "1 : ", "2 : x1@dns", "3 : "}, "a1@dns"},
-		{"a job halts on a listed host", []string{"0 : a1@dns", "1 : a1@dns a-job@dns", "2 : a1@dns"}, ""},
+		{"a new worker on a listed host is killed", []string{"0 : a1@dns", "1 : a1@dns a-worker@dns", "2 : a1@dns"}, "a-worker@dns"},
 		{"a new application on a listed host is killed", []string{"0 : a1@dns", "1 : a1@dns b1@dns", "2 : a1@dns"}, "b1@dns"},
 		{"the only node of a listed host is killed", []string{"0 : a1@dns", "1 : a1@dns x1@dns2", "2 : a1@dns"}, "x1@dns2"},
 		{"a runner ends", []string{"0 : a1", "1 a2 b1: a1 a2 b1", "2 : a1", "60 : a1"}, ""},

@@ -31,28 +31,26 @@ func (r *Membership) sortOutVisitors(now time.Time) {
 	}
 }
 
-// mayVisitHost reports whether another member explains why discovery lists m's host, so that m may be its shell or its job.
+// mayVisitHost reports whether m may be a shell on a listed host: it has joined later, runs no application, and another kind of
+// member explains why discovery lists the host. A node that has become a member remains one.
 func (r *Membership) mayVisitHost(m *member) bool {
+	if !m.visitor || m.joined.IsZero() || m.applications != nil {
+		return false
+	}
 	_, host := parts(m.node.Name)
-	mayVisit := false
+	hasNeighbor := false
 	for other := range r.all {
-		if other == m || other.visitor {
+		if other.visitor || other.node.Name == r.Self {
 			continue
 		}
-		if other.role == m.role && other.applications != nil { // m is a replica
+		if other.role == m.role && other.applications != nil { // m is a replica that is still booting
 			return false
 		}
-		if _, otherHost := parts(other.node.Name); otherHost != host || other.role == m.role {
-			continue
-		}
-		if other.node.Name == r.Self {
-			continue
-		}
-		if m.applications == nil || m.application == other.application {
-			mayVisit = true
+		if _, otherHost := parts(other.node.Name); otherHost == host && other.role != m.role {
+			hasNeighbor = true
 		}
 	}
-	return mayVisit
+	return hasNeighbor
 }
 
 // isShell reports whether a node that runs no application is a visitor. In a cluster without applications, only those that

@@ -74,6 +74,9 @@ func (g *Group) follow(ctx context.Context, nodes []strategy.Node) {
 		if h == nil {
 			_, host, _ := strings.Cut(n.Name, "@")
 			h = &Host{Name: host, Basis: strategy.BasisHost, Addresses: []string{host}, Basename: n.Basename}
+			if n.Basename != "*" {
+				h.Basis = strategy.BasisPattern
+			}
 			g.Start(ctx, h)
 		}
 		h.Origin = n.Origin

@@ -59,6 +59,19 @@ func (n *network) set(host, names string) {
 	n.names[host] = names
 }
 
+func TestNamedTellsExplicitPatternFromWildcard(t *testing.T) {
+	for basename, want := range map[string]strategy.Basis{"*": strategy.BasisHost, "shop*": strategy.BasisPattern} {
+		synctest.Test(t, func(t *testing.T) {
+			loop := strategy.Poll{Interval: time.Minute, Ask: func(context.Context) (strategy.Set, error) {
+				return strategy.Set{Nodes: []strategy.Node{{Name: "go@one", Basename: basename}}}, nil
+			}}
+			names := &network{names: map[string]string{"one": "shop1"}}
+			set := strategytest.Run(t, &Named{Find: loop.Run, Interval: time.Minute, Client: names}).Next()
+			require.Equal(t, want, set.Nodes[0].Basis, basename)
+		})
+	}
+}
+
 // If Find returns a partial set, Named waits for epmd to respond, and then sends a set with the same error.
 func TestNamedPassesOnErrorOfPartialNodeSet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
