@@ -41,7 +41,8 @@ func Problems() Option {
 
 // Visitors also subscribes to the NodeUp and NodeDown events of visitors. A visitor is a short-lived hidden
 // node that asked this node to assign it a name, or that sets node.Config.Visits. Examples are gonode's commands,
-// and Erlang nodes started with -sname undefined. A command with --name is no visitor on the nodes that it is given.
+// and Erlang nodes started with -sname undefined. The exceptions are gonode watch and commands with --name, which are
+// ordinary hidden nodes for the nodes on their command line.
 func Visitors() Option {
 	return func(s *Subscription) { s.visitors = true }
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -107,10 +108,12 @@ func (f *watchFlags) watchNodes(ctx context.Context, a *cli.App, targets []strin
 			return err
 		}
 	}
-	cfg, err := f.Config(a, time.Minute, targets...)
+	cfg, err := f.Config(a, time.Minute)
 	if err != nil {
 		return err
 	}
+	// This command always has a name of its own, so its targets report it as they do one with --name.
+	cfg.Visits = func(peer string) bool { return !slices.Contains(targets, peer) }
 	// If another "gonode watch" has the same name, don't take over its connections, or it would report the nodes as down.
 	cfg.Yield = true
 	cfg.MeshInterval = time.Second
