@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"strings"
 )
@@ -9,13 +10,14 @@ import (
 const nameSamples = 8
 
 // checkVirtualAddress is called when a listed node has identified itself as own. It warns if further nodes respond under the
-// listed name, because discovery then finds only one of them. It checks each host once.
+// listed name, because discovery then finds only one of them. It checks each address once.
 func (n *Node) checkVirtualAddress(ctx context.Context, listed, own string) {
 	_, host, _ := strings.Cut(listed, "@")
 	if strings.HasSuffix(own, "@"+host) || !n.engine.MayBeVirtual(listed) {
 		return
 	}
-	if _, checked := n.virtualHosts.LoadOrStore(host, struct{}{}); checked {
+	address := cmp.Or(n.engine.Address(listed), host) // the engine retries an address under each name that it learns
+	if _, checked := n.checkedAddresses.LoadOrStore(address, struct{}{}); checked {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
