@@ -57,7 +57,7 @@ type Node struct {
 	mesh   *mesh
 	hub    events.Hub
 
-	checkedAddresses sync.Map // the hosts that checkVirtualAddress has checked
+	checkedAddresses sync.Map // see checkVirtualAddress
 
 	ctx        context.Context // canceled when Shutdown has closed the connections
 	cancel     context.CancelFunc
