@@ -1,7 +1,6 @@
 package run
 
 import (
-	"strings"
 	"syscall"
 	"testing"
 
@@ -42,8 +41,7 @@ func TestCallAndEvalPrintResultsAndFailures(t *testing.T) {
 		printing := c.Gonode(`eval a@127.0.0.1 'io:format("hello ~s~n", ["you"]), 2'`)
 		printing.Exits(0)
 		require.Equal(t, "2\n", printing.Stdout.String(), "the value goes to standard output")
-		printed := strings.Replace(printing.Stderr.String(), "gonode: waiting for a@127.0.0.1 ...\n", "", 1) // on a slow machine
-		require.Equal(t, "hello you\n", printed, "what the expression prints goes to standard error")
+		require.Equal(t, "hello you\n", printing.StderrWithoutProgress(), "what the expression prints goes to standard error")
 	})
 }
 
