@@ -538,7 +538,7 @@ func adviseListen(cause error, purpose string) error {
 	return e
 }
 
-// ListenAdvice returns the remedy for a program in which the listen address has the given name, such as that of a flag.
+// ListenAdvice returns the remedy. The argument names the setting for the listen address, such as "--listen".
 func (e *listenAdviceError) ListenAdvice(setting string) string {
 	return e.purpose + ", set " + setting + " to :0, which means a free port on all interfaces"
 }

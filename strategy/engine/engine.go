@@ -355,8 +355,8 @@ func (e *Engine) WasFoundByHost(name string) bool {
 	return t != nil && t.byHost
 }
 
-// KnownAs returns what to call a listed node in a report. That is its name, unless the name is a guess that nothing supports.
-// In that case, it is the node's host, with the port if a source provides one.
+// KnownAs returns the name under which reports show a listed node. If the node's name is an unconfirmed guess, it returns
+// the host instead, with the port if a source provides one.
 func (e *Engine) KnownAs(listed string) string {
 	e.mu.Lock()
 	defer e.mu.Unlock()

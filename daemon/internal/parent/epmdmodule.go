@@ -35,7 +35,7 @@ func (p *Parent) newEPMDModule(n *node.Node) *epmdModule {
 	return m
 }
 
-// isCustom reports whether the module is known to be another than erl_epmd. It queries the parent until it has a response.
+// isCustom reports whether the module is known to differ from erl_epmd. It queries the parent until it has a response.
 func (m *epmdModule) isCustom(ctx context.Context) bool {
 	if m.name.Load() == nil {
 		var name string
