@@ -119,12 +119,9 @@ func (p *Program) Exits(code int) {
 	require.Equal(p.T, code, p.Cmd.ProcessState.ExitCode(), "exit code of %q\n%s%s", p.line, &p.Stdout, &p.Stderr)
 }
 
-// progressNote matches the line that gonode prints when a command takes long.
-var progressNote = regexp.MustCompile(`(?m)^gonode: waiting for \S+ \.\.\.\n`)
-
-// StderrWithoutProgress returns the standard error without progress notes, which can appear anywhere on a busy machine.
-func (p *Program) StderrWithoutProgress() string {
-	return progressNote.ReplaceAllString(p.Stderr.String(), "")
+// StderrWithoutProgress returns the standard error without the note that gonode prints if a command on the given node is slow.
+func (p *Program) StderrWithoutProgress(node string) string {
+	return strings.Replace(p.Stderr.String(), "gonode: waiting for "+node+" ...\n", "", 1)
 }
 
 // Stop sends a signal and checks that the program exits with code 0.

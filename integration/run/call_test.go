@@ -41,7 +41,7 @@ func TestCallAndEvalPrintResultsAndFailures(t *testing.T) {
 		printing := c.Gonode(`eval a@127.0.0.1 'io:format("hello ~s~n", ["you"]), 2'`)
 		printing.Exits(0)
 		require.Equal(t, "2\n", printing.Stdout.String(), "the value goes to standard output")
-		require.Equal(t, "hello you\n", printing.StderrWithoutProgress(), "what the expression prints goes to standard error")
+		require.Equal(t, "hello you\n", printing.StderrWithoutProgress("a@127.0.0.1"), "what the expression prints goes to standard error")
 	})
 }
 

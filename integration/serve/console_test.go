@@ -72,7 +72,7 @@ func TestCallCommandPrintsRemoteOutput(t *testing.T) {
 			p := c.Gonode(test.line)
 			p.Exits(0)
 			require.Equal(t, test.stdout, p.Stdout.String(), test.line)
-			require.Equal(t, test.stderr, p.StderrWithoutProgress(), test.line)
+			require.Equal(t, test.stderr, p.StderrWithoutProgress("a@127.0.0.1"), test.line)
 		}
 		p := c.Gonode(`eval a@127.0.0.1 'register(later, spawn(fun() -> receive print -> io:format("later~n") end, receive stop -> ok end end)), ok'`)
 		p.Exits(0)
