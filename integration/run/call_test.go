@@ -22,6 +22,7 @@ func TestCallAndEvalPrintResultsAndFailures(t *testing.T) {
 			{"an unknown function has a hint", `call a@127.0.0.1 lists seq '[1]'`, 7, "hint: the node exports no function with this name"},
 			{"a throw is reported", `call a@127.0.0.1 erlang throw '[ball]'`, 7, "throw: ball"},
 			{"an exit is reported", `call a@127.0.0.1 erlang exit '[done]'`, 7, "exit: done"},
+			{"a crash of a linked process is reported", `eval a@127.0.0.1 -o json 'spawn_link(erlang, exit, [boom]), timer:sleep(infinity)'`, 7, "exit: boom"},
 			{"a call without an answer ends", `call --timeout 500ms a@127.0.0.1 timer sleep '[60000]'`, 5, "500ms"},
 			{"a module of Elixir is suggested", `call a@127.0.0.1 String upcase '["a"]'`, 7, "hint: the Elixir module is named Elixir.String"},
 			{"the result is as expected", `call a@127.0.0.1 lists sum '[[1, 2]]' --expect 3`, 0, "3\n"},
@@ -30,6 +31,7 @@ func TestCallAndEvalPrintResultsAndFailures(t *testing.T) {
 			{"the arguments must be a term", `call a@127.0.0.1 lists seq '[1,'`, 2, "term"},
 
 			{"eval prints the last value", `eval a@127.0.0.1 'X = 6, F = fun(Y) -> X * Y end, F(7). % done'`, 0, "42\n"},
+			{"eval takes periods between expressions", `eval a@127.0.0.1 'X = 1. X + 1'`, 0, "2\n"},
 			{"a syntax error is reported", `eval a@127.0.0.1 'foo('`, 2, "syntax error before"},
 			{"an unterminated string is reported", `eval a@127.0.0.1 '"x'`, 2, "unterminated string"},
 			{"an exception is reported", `eval a@127.0.0.1 '1 / 0'`, 7, "exception error: "},

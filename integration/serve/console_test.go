@@ -63,11 +63,14 @@ func TestRemoteFunctionOutputReachesGoLog(t *testing.T) {
 // The test also checks that remote processes can still print after the command has exited.
 func TestCallCommandPrintsRemoteOutput(t *testing.T) {
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
-		a := c.Beam("a")
+		a, b := c.Beam("a"), c.Beam("b")
+		harness.Eval(t, a, "pong", "net_adm:ping('%s')", b.Name())
 		for _, test := range []struct{ line, stdout, stderr string }{
 			{`call a@127.0.0.1 io format '["3 users moved~n"]'`, "ok\n", "3 users moved\n"},
 			{`call a@127.0.0.1 logger error '["payment 7 failed"]'`, "ok\n", "[error] payment 7 failed\n"},
 			{`eval a@127.0.0.1 'logger:warning("low"), 2'`, "2\n", "[warning] low\n"},
+			{`eval a@127.0.0.1 'erpc:call(hd(nodes()), io, format, ["on b~n"])'`, "ok\n", "on b\n"},
+			{`eval a@127.0.0.1 'spawn_monitor(logger, error, [#{job => 1}]), receive _ -> ok end'`, "ok\n", "[error] job: 1\n"},
 		} {
 			p := c.Gonode(test.line)
 			p.Exits(0)
@@ -79,6 +82,16 @@ func TestCallCommandPrintsRemoteOutput(t *testing.T) {
 		harness.EvalWithin(t, a, "true", "process_info(whereis(later), group_leader) =:= {group_leader, whereis(user)}")
 		harness.Eval(t, a, "print", "later ! print")
 		harness.Eventually(t, "the output is on the console of the node", func() bool { return strings.Contains(a.Log(), "later") })
+
+		// A function that outlasts its command goes on printing, on the console.
+		p = c.Gonode(`eval a@127.0.0.1 --timeout 10m 'register(job, self()), ` +
+			`Print = fun P() -> io:format("step~n"), receive stop -> io:format("finished~n") after 10 -> P() end end, Print()'`)
+		harness.Eventually(t, "the job prints", func() bool { return strings.Contains(p.Stderr.String(), "step") })
+		require.NoError(t, p.Cmd.Process.Kill())
+		p.Exits(-1)
+		harness.Eval(t, a, "stop", "job ! stop")
+		harness.Eventually(t, "the job has finished", func() bool { return strings.Contains(a.Log(), "finished") })
+		harness.EvalWithin(t, a, "[]", "[F || {F, _} <- maps:get(filters, logger:get_primary_config()), lists:member($@, atom_to_list(F))]")
 		harness.RequireQuiet(t, a)
 	})
 }

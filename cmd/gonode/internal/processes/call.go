@@ -82,12 +82,9 @@ func Call(a *cli.App) *cobra.Command {
 			}
 			return f.run(cmd.Context(), a, "call", args[0], want, func(ctx context.Context, t remote.Target) (any, error) {
 				if cast {
-					var pid gen.PID
-					err := t.From.RPC(ctx, t.Name, "erlang", "spawn", &pid, gen.Atom(fun.module), gen.Atom(fun.name), list)
-					t.Settle(ctx)
-					return pid, err
+					return t.Apply(ctx, "erlang", "spawn", gen.Atom(fun.module), gen.Atom(fun.name), append(etf.List{}, list...))
 				}
-				result, err := t.CallAndSettle(ctx, fun.module, fun.name, list...)
+				result, err := t.Apply(ctx, fun.module, fun.name, list...)
 				return result, fun.explain(formatException(ctx, t, err, strings.HasPrefix(fun.module, "Elixir.")))
 			})
 		},
@@ -305,8 +302,7 @@ func Eval(a *cli.App) *cobra.Command {
 				return cli.Usagef("the expression is empty")
 			}
 			return f.run(cmd.Context(), a, "eval", args[0], nil, func(ctx context.Context, t remote.Target) (any, error) {
-				value, isElixir, err := t.EvalAny(ctx, text)
-				t.Settle(ctx)
+				value, isElixir, err := t.Eval(ctx, text)
 				f.inElixir = isElixir && cli.IsTerminal(a.Stdout) // piped output stays in Erlang syntax, for scripts
 				return value, formatException(ctx, t, err, isElixir)
 			})

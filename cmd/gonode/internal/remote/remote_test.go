@@ -9,6 +9,7 @@ import (
 	"gonode/daemon/admin"
 	"gonode/etf"
 	"gonode/internal/testkit/testenv"
+	"gonode/node"
 )
 
 // Code that needs an Erlang node is covered by the integration tests.
@@ -56,14 +57,14 @@ func TestParseNodesInfoEntry(t *testing.T) {
 	require.False(t, up)
 }
 
-func TestJoinExprs(t *testing.T) {
-	for tokens, want := range map[string]string{
-		`[{atom, 1, a}, {dot, 1}]`:                              `[{atom, 1, a}, {dot, 1}]`,
-		`[{atom, 1, a}]`:                                        `[{atom, 1, a}, {dot, 1}]`,
-		`[{atom, 1, a}, {dot, 1}, {atom, 2, b}]`:                `[{atom, 1, a}, {',', 1}, {atom, 2, b}, {dot, 1}]`,
-		`[{atom, 1, a}, {dot, {1, 2}}, {atom, 2, b}, {dot, 2}]`: `[{atom, 1, a}, {',', {1, 2}}, {atom, 2, b}, {dot, 2}]`,
-		`[]`: `[{dot, 1}]`,
+func TestExitSignalIsReportedAsException(t *testing.T) {
+	for reason, want := range map[string]node.Exception{
+		`{boom, [{m, f, 0, []}]}`: {Class: "error", Reason: gen.Atom("boom"), Stack: parse(t, `[{m, f, 0, []}]`).(etf.List)},
+		`{shutdown, [a]}`:         {Class: "exit", Reason: parse(t, `{shutdown, [a]}`)},
+		`killed`:                  {Class: "exit", Reason: gen.Atom("killed")},
 	} {
-		require.Equal(t, parse(t, want), any(joinExprs(parse(t, tokens).(etf.List))), tokens)
+		require.Equal(t, &want, exitAsException(&node.ExitReason{Term: parse(t, reason)}), reason)
 	}
+	lost := &node.ExitReason{Term: gen.Atom("noconnection")}
+	require.Same(t, lost, exitAsException(lost))
 }
