@@ -9,14 +9,13 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"gonode/internal/cli/output"
 	"gonode/internal/util/input"
 	"gonode/internal/util/nearest"
-	"gonode/internal/util/syserr"
 	"gonode/strategy"
 )
 
@@ -96,7 +95,7 @@ func (a *App) Execute(ctx context.Context, root *cobra.Command, args []string) i
 	defer a.Log.Flush()
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
-	if err == nil || syserr.Is(err, syscall.EPIPE) { // EPIPE means that the reader, such as head, has exited
+	if err == nil || output.IsClosedPipe(err) {
 		return ExitOK
 	}
 	code := ExitCode(err)

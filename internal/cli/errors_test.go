@@ -86,7 +86,8 @@ func TestExecutePrintsErrorAndHint(t *testing.T) {
 		text string
 	}{
 		{nil, 0, ""},
-		{fmt.Errorf("write: %w", syscall.EPIPE), 0, ""},
+		{fmt.Errorf("print: %w", &os.PathError{Op: "write", Path: "/dev/stdout", Err: syscall.EPIPE}), 0, ""},
+		{&net.OpError{Op: "write", Net: "tcp", Err: syscall.EPIPE}, 1, "gonode: write tcp: broken pipe\n"},
 		{&ReportedError{Err: context.DeadlineExceeded}, 5, ""},
 		{errors.New("x"), 1, "gonode: x\n"},
 		{Usagef("x"), 2, "gonode: x\nhint: see ping --help\n"},

@@ -9,10 +9,15 @@
 package output
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"strings"
+	"syscall"
 	"unicode"
+
+	"gonode/internal/util/syserr"
 )
 
 // Format is an output format.
@@ -44,6 +49,31 @@ type Printer struct {
 
 // Text reports whether the format is meant for people rather than programs.
 func (p Printer) Text() bool { return p.Format == "" || p.Format == Table || p.Format == Wide }
+
+// IsClosedPipe reports whether err means that the reader of the output, such as head, has exited. A broken network
+// connection doesn't count.
+func IsClosedPipe(err error) bool {
+	file, ok := errors.AsType[*fs.PathError](err)
+	return ok && syserr.Is(file, syscall.EPIPE)
+}
+
+// IgnoringClosedPipe returns a Printer that discards the output once its reader has exited. It is for commands whose exit
+// code is the result of a check.
+func (p Printer) IgnoringClosedPipe() Printer {
+	p.W = optionalWriter{p.W}
+	return p
+}
+
+// optionalWriter is a writer that may have no reader.
+type optionalWriter struct{ w io.Writer }
+
+func (o optionalWriter) Write(data []byte) (int, error) {
+	n, err := o.w.Write(data)
+	if IsClosedPipe(err) {
+		return len(data), nil
+	}
+	return n, err
+}
 
 // Style is an escape sequence that sets the color or weight of text on a terminal.
 type Style string

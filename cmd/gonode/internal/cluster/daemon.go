@@ -172,8 +172,7 @@ func (d *daemon) read(ctx context.Context, path string) ([]byte, error) {
 	return text, wrapClosed(err)
 }
 
-// wrapClosed adds an exit code to err if the daemon closed the connection, as it does when it stops. The result must not
-// wrap syscall.EPIPE, which package cli takes to mean that standard output was closed.
+// wrapClosed adds an exit code to err if the daemon closed the connection, as it does when it stops.
 func wrapClosed(err error) error {
 	if syserr.Is(err, io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE) {
 		return cli.WithCode(cli.ExitUnreachable, fmt.Errorf("%v: %v", errStopped, err))

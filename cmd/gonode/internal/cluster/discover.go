@@ -168,7 +168,7 @@ func (f *discoverFlags) find(ctx context.Context, a *cli.App, fs *pflag.FlagSet)
 	if ctx.Err() != nil {
 		return cli.ErrInterrupted
 	}
-	if err := foundView().List(f.out.Printer(a), foundNodes(results)); err != nil {
+	if err := foundView().List(f.out.Printer(a).IgnoringClosedPipe(), foundNodes(results)); err != nil {
 		return err
 	}
 	return reportProblems(a, results)

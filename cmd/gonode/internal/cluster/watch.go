@@ -98,6 +98,15 @@ func (f *watchFlags) run(ctx context.Context, a *cli.App, targets []string) erro
 	return cli.ErrInterrupted
 }
 
+// printer returns the printer for events. With --until, the command goes on without a reader, to find out its exit code.
+func (f *watchFlags) printer(a *cli.App) *eventlog.Printer {
+	p := f.out.Printer(a)
+	if f.until != nil {
+		p = p.IgnoringClosedPipe()
+	}
+	return eventlog.New(p)
+}
+
 // watchNodes joins the cluster of the targets as a hidden node.
 func (f *watchFlags) watchNodes(ctx context.Context, a *cli.App, targets []string, c *tracker) error {
 	for i, target := range targets {
@@ -155,7 +164,7 @@ func (f *watchFlags) watchAs(ctx context.Context, a *cli.App, cfg node.Config, t
 			}
 		})
 	}
-	err = eventlog.Follow(ctx, n, sub, service.ShutdownTime, eventlog.New(f.out.Printer(a)), func(ev eventjson.Event) bool {
+	err = eventlog.Follow(ctx, n, sub, service.ShutdownTime, f.printer(a), func(ev eventjson.Event) bool {
 		finished := c.update(ev)
 		if finished {
 			cancel(nil) // stop the connection attempts first, or they would report the shutdown as an error
@@ -239,7 +248,7 @@ func (f *watchFlags) watchDaemon(ctx context.Context, a *cli.App, _ []string, c 
 // follow prints events until ctx is done, the condition is met or writing fails. It reconnects if an earlier connection
 // succeeded.
 func (f *watchFlags) follow(ctx context.Context, a *cli.App, d *daemon, c *tracker) error {
-	r := &eventReader{out: eventlog.New(f.out.Printer(a)), tracker: c}
+	r := &eventReader{out: f.printer(a), tracker: c}
 	for {
 		err := d.follow(ctx, r.lastID, responseTime, r.handle)
 		if ctx.Err() != nil {

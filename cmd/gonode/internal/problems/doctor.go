@@ -107,7 +107,7 @@ func (f *doctorFlags) run(ctx context.Context, a *cli.App, fs *pflag.FlagSet, ta
 	if ctx.Err() != nil {
 		return cli.ErrInterrupted
 	}
-	p := f.out.Printer(a)
+	p := f.out.Printer(a).IgnoringClosedPipe()
 	var shown []doctor.Finding
 	var first error
 	for _, one := range found {

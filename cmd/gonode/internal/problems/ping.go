@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -134,7 +135,7 @@ func (p *pinger) run(ctx context.Context, count int, interval time.Duration, out
 			line.Summary = summarize(times)
 		}
 		if err := out.Write(line); err != nil {
-			return err
+			return cmp.Or(first, err)
 		}
 	}
 	return first

@@ -247,7 +247,7 @@ func (f *callFlags) run(ctx context.Context, a *cli.App, verb, target string, wa
 		line.Millis = float64(time.Since(began).Microseconds()) / 1000
 		return err
 	})
-	p := f.out.Printer(a)
+	p := f.out.Printer(a).IgnoringClosedPipe()
 	if e, ok := errors.AsType[*node.Exception](err); ok {
 		line.Exit = cli.ExitException
 		line.Exception = &exception{
