@@ -21,7 +21,20 @@ const (
 
 // Parse parses a term such as {:ok, %{id: 7}}. Only literals are allowed: no variables, calls or operators. The wildcard _
 // is parsed as [Any].
-func Parse(text string) (term any, err error) {
+func Parse(text string) (term any, err error) { return parseWith(text, (*parser).term) }
+
+// ParseArguments is like Parse for a list of arguments. As in a call, pairs such as a: 1 at its end are one keyword list.
+func ParseArguments(text string) (term any, err error) {
+	return parseWith(text, func(p *parser) any {
+		if !p.skip("[") {
+			return p.term()
+		}
+		return listOf(nestPairs(p.elements("]")))
+	})
+}
+
+// parseWith parses all of text with read.
+func parseWith(text string, read func(*parser) any) (term any, err error) {
 	p := &parser{text: text}
 	defer func() {
 		switch failure := recover().(type) {
@@ -36,7 +49,7 @@ func Parse(text string) (term any, err error) {
 	if !utf8.ValidString(text) {
 		p.fail("invalid UTF-8")
 	}
-	term = p.term()
+	term = read(p)
 	p.space()
 	if p.at < len(p.text) {
 		p.fail("unexpected %.20q after the term", p.text[p.at:])
@@ -93,9 +106,10 @@ func (p *parser) term() any {
 	defer func() { p.depth-- }()
 	switch {
 	case p.skip("{"):
-		return etf.Tuple(p.elements("}"))
+		return etf.Tuple(nestPairs(p.elements("}")))
 	case p.skip("["):
-		return p.list()
+		elems, pairs := p.elements("]")
+		return listOf(append(elems, pairs...))
 	case p.skip("<<"):
 		return p.binary()
 	case p.skip("%"):
@@ -163,9 +177,9 @@ func (p *parser) more(end string, first bool) bool {
 	return first || !p.skip(end) // there may be a comma after the last element
 }
 
-// elements reads the elements of a tuple or list. In a tuple, trailing pairs such as a: 1 form a nested keyword list.
-func (p *parser) elements(end string) []any {
-	all, pairs := []any{}, etf.List{}
+// elements reads the elements of a tuple or list. It returns trailing pairs such as a: 1 separately.
+func (p *parser) elements(end string) (all []any, pairs etf.List) {
+	all = []any{}
 	for first := true; p.more(end, first); first = false {
 		if k, ok := p.key(); ok {
 			pairs = append(pairs, etf.Tuple{k, p.term()})
@@ -179,23 +193,25 @@ func (p *parser) elements(end string) []any {
 			if !p.skip("]") {
 				p.fail("want ] after the tail of the list")
 			}
-			return all
+			return all, nil
 		}
 	}
-	switch {
-	case len(pairs) == 0:
-		return all
-	case end == "]":
-		return append(all, pairs...)
+	return all, pairs
+}
+
+// nestPairs adds the pairs, if there are any, as one keyword list.
+func nestPairs(elems []any, pairs etf.List) []any {
+	if len(pairs) == 0 {
+		return elems
 	}
-	return append(all, pairs)
+	return append(elems, pairs)
 }
 
 // tail wraps the term that follows the | in a list such as [a | b].
 type tail struct{ term any }
 
-func (p *parser) list() any {
-	elems := p.elements("]")
+// listOf returns the list with these elements, of which the last may be a tail.
+func listOf(elems []any) any {
 	last := len(elems) - 1
 	if last < 0 {
 		return etf.List{}

@@ -105,6 +105,9 @@ type function struct {
 	elixir       bool // written in Elixir syntax
 }
 
+// isInElixir reports whether f was written in Elixir syntax, or belongs to an Elixir module.
+func (f function) isInElixir() bool { return f.elixir || strings.HasPrefix(f.module, "Elixir.") }
+
 // wholeCall matches a function with its arguments in parentheses: lists:seq(1, 10).
 var wholeCall = regexp.MustCompile(`(?s)^([^("]+)\((.*)\)$`)
 

@@ -48,6 +48,10 @@ func TestParseArguments(t *testing.T) {
 		want        any
 	}{
 		{elixir, "erl", "\ufeff[\"a\"]\r\n", []any{[]byte("a")}},
+		{elixir, "erl", `["caf\u00e9", "\u{1F600}\a"]`, []any{[]byte("café"), []byte("😀\a")}},
+		{elixir, "erl", `[ok, "\\user\x{e9}"]`, []any{gen.Atom("ok"), []byte(`\useré`)}},
+		{elixir, "erl", `["a", trim: true]`, []any{[]byte("a"), etf.List{etf.Tuple{gen.Atom("trim"), gen.Atom("true")}}}},
+		{elixir, "erl", `[[a: 1]]`, []any{etf.List{etf.Tuple{gen.Atom("a"), int64(1)}}}},
 		{elixir, "json", `["a"]`, []any{[]byte("a")}},
 		{function{}, "erl", "[1, % one\r\n 2].\r\n", []any{int64(1), int64(2)}},
 		{function{}, "erl", "[Shop.Jobs, a: 1]", []any{gen.Atom("Elixir.Shop.Jobs"), etf.Tuple{gen.Atom("a"), int64(1)}}},

@@ -51,26 +51,37 @@ func (f *termFlags) add(fs *pflag.FlagSet, takesTerms bool) {
 // elixirOnly matches syntax that only Elixir has: :atom, key: 1, ~D[...], %{ and Shop.Jobs.
 var elixirOnly = regexp.MustCompile(`(?:^|[\s\[({,|])(?::["\pL_]|["\w?!]+:\s|~[a-zA-Z]+\W|%[A-Z{]|[A-Z]\w*\.[A-Z])`)
 
+// elixirEscape matches the escape sequences \u and \a, which Erlang reads as plain letters.
+var elixirEscape = regexp.MustCompile(`(?:^|[^\\])(?:\\\\)*\\[ua]`)
+
 // parse parses text as a term to pass to fun. It tries Erlang syntax first, and falls back to Elixir syntax if text or fun
 // looks like Elixir. The "what" argument names the term in error messages.
 func (f *termFlags) parse(what string, fun function, text string) (any, error) {
-	term, err := f.parseAnySyntax(fun, text)
+	return f.parseWith(elixir.Parse, what, fun, text)
+}
+
+// parseWith is like parse, with the given parser for Elixir syntax.
+func (f *termFlags) parseWith(parseElixir func(string) (any, error), what string, fun function, text string) (any, error) {
+	term, err := f.parseAnySyntax(parseElixir, fun, text)
 	if err != nil {
 		return nil, cli.Usagef("%s is not a valid term: %w", what, err)
 	}
 	return term, nil
 }
 
-func (f *termFlags) parseAnySyntax(fun function, text string) (any, error) {
+func (f *termFlags) parseAnySyntax(parseElixir func(string) (any, error), fun function, text string) (any, error) {
 	if f.input == "json" {
 		return termjson.Parse([]byte(text))
+	}
+	if fun.elixir && elixirEscape.MatchString(text) {
+		return parseElixir(text)
 	}
 	term, err := etf.ParseText(f.quoted(fun, text))
 	if err == nil {
 		return term, nil
 	}
 	if fun.elixir || elixirOnly.MatchString(text) {
-		return elixir.Parse(text)
+		return parseElixir(text)
 	}
 	return nil, err
 }
@@ -81,7 +92,11 @@ func (f *termFlags) list(fun function, text string) ([]any, error) {
 	if text == "" {
 		return nil, nil
 	}
-	term, err := f.parse("ARGS", fun, text)
+	parseElixir := elixir.Parse
+	if fun.isInElixir() {
+		parseElixir = elixir.ParseArguments
+	}
+	term, err := f.parseWith(parseElixir, "ARGS", fun, text)
 	if err != nil {
 		return nil, err
 	}
