@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"ergo.services/ergo/gen"
 	"github.com/spf13/cobra"
 
 	"gonode/cmd/gonode/internal/remote"
+	"gonode/daemon/service"
 	"gonode/dist"
+	"gonode/etf"
 	"gonode/internal/cli"
 )
 
@@ -58,10 +61,15 @@ func Send(a *cli.App) *cobra.Command {
 						return explainNoProcess(err)
 					}
 				}
+				send := t.From.Send
 				if as == "cast" {
-					return t.From.Cast(ctx, to, term)
+					send = t.From.Cast
 				}
-				return t.From.Send(ctx, to, term)
+				if err := send(ctx, to, term); err != nil {
+					return err
+				}
+				deadline, _ := ctx.Deadline()
+				return awaitArrival(cmd.Context(), t, term, max(time.Until(deadline), service.ShutdownTime))
 			})
 			if err != nil {
 				return fmt.Errorf("send: %w", err)
@@ -77,6 +85,22 @@ func Send(a *cli.App) *cobra.Command {
 	cli.AddBool(cmd.Flags(), &unchecked, "unchecked", "", "don't check first that the process exists")
 	f.add(cmd, true)
 	return cmd
+}
+
+// maxUnconfirmed is the size in bytes up to which a message fits into the buffer of a socket.
+const maxUnconfirmed = 64 << 10
+
+// awaitArrival waits until a large message has arrived, which a ping behind it shows. A small message leaves at once, and
+// may stop the node before it can respond. A C node may not respond at all.
+func awaitArrival(ctx context.Context, t remote.Target, message any, timeout time.Duration) error {
+	encoded, err := etf.Marshal(message)
+	if err != nil || len(encoded) <= maxUnconfirmed || t.From.PeerLacks(t.Name, dist.FlagSpawn) {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	_, err = t.From.Ping(ctx, t.Name)
+	return err
 }
 
 // address parses NAME@NODE, or NAME and NODE.
