@@ -19,6 +19,15 @@ const maxCookieFile = 4096
 
 const cookieAdvice = "set the cluster's cookie with --cookie-file or GONODE_COOKIE"
 
+// ErrNoCookie matches the error for a cookie file that is missing or empty. Erlang may be about to write it, because it
+// does so when it starts its first node.
+var ErrNoCookie = errors.New("no cookie")
+
+// noCookie wraps an error so that it matches ErrNoCookie.
+type noCookie struct{ error }
+
+func (e noCookie) Unwrap() []error { return []error{e.error, ErrNoCookie} }
+
 // CookieFlags are the flags for the cookie. The cookie is never printed.
 type CookieFlags struct{ Cookie, File string }
 
@@ -53,7 +62,7 @@ func (f *CookieFlags) Load(a *App) (string, error) {
 		}
 	}
 	missing := append(files, "home directory with .erlang.cookie")[0]
-	return "", WithHint(Usagef("no cookie given, and there is no %s", missing),
+	return "", WithHint(noCookie{Usagef("no cookie given, and there is no %s", missing)},
 		cookieAdvice+"; if you have no cluster yet, choose any secret and give it to all nodes and commands")
 }
 
@@ -62,8 +71,13 @@ func (f *CookieFlags) Load(a *App) (string, error) {
 // own the file.
 func (a *App) CookieFile(path string) (string, error) {
 	text, err := input.ReadCookie(path, maxCookieFile)
-	if err != nil {
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return "", noCookie{Usagef("cookie file: %w", err)}
+	case err != nil:
 		return "", Usagef("cookie file: %w", err)
+	case text == "":
+		return "", noCookie{a.checkCookie(text, "the cookie in "+path)}
 	}
 	if othersCanRead(path) && !isReleaseCookie(path) {
 		a.warnOnce("other users can read the cookie in %s: run chmod 600 %s", path, path)

@@ -83,7 +83,7 @@ command.`,
 const queryTime = 5 * time.Second
 
 // reconnecting returns a source that connects on the first query, and reconnects after a failure. It provides only the
-// names of the members.
+// names and kinds of the members.
 func (f *sourceFlags) reconnecting(a *cli.App, args []string, timeout time.Duration) *source {
 	if len(args) == 0 {
 		return f.reconnectingDaemon(a)
@@ -95,16 +95,12 @@ func (f *sourceFlags) reconnecting(a *cli.App, args []string, timeout time.Durat
 				return result, err
 			}
 		}
-		names, err := t.Visible(ctx)
+		peers, err := t.Peers(ctx)
 		if err != nil {
 			t.Close()
 			return result, err
 		}
-		result = admin.Members{Node: t.Name, Ready: true}
-		for _, name := range names {
-			result.Members = append(result.Members, admin.Member{Node: name, Status: "up", Kind: admin.KindVisible})
-		}
-		return result, nil
+		return admin.Members{Node: t.Name, Ready: true, Members: peers}, nil
 	}
 	return &source{name: args[0], query: query, close: t.Close}
 }
@@ -150,6 +146,9 @@ func retryUntil(ctx context.Context, timeout, interval time.Duration, query func
 	if ctx.Err() != nil {
 		return cli.ErrInterrupted
 	}
+	if errors.Is(last, cli.ErrNoCookie) {
+		return last
+	}
 	return cli.WithCode(cli.ExitCondition, fmt.Errorf("not ready after %v: %w", timeout, last))
 }
 
@@ -157,7 +156,7 @@ func retryUntil(ctx context.Context, timeout, interval time.Duration, query func
 // request is invalid. A hangup is not permanent, because the node may be starting or stopping.
 func isPermanent(err error) bool {
 	for _, transient := range []error{
-		handshake.ErrHangup, handshake.ErrBusy, handshake.ErrNok, handshake.ErrAlive, errNoDaemon,
+		handshake.ErrHangup, handshake.ErrBusy, handshake.ErrNok, handshake.ErrAlive, errNoDaemon, cli.ErrNoCookie,
 	} {
 		if errors.Is(err, transient) {
 			return false
@@ -167,20 +166,26 @@ func isPermanent(err error) bool {
 	return code == cli.ExitRefused || code == cli.ExitUsage || errors.Is(err, dist.ErrUnsupported)
 }
 
-// checkMembers returns an error that describes the unmet conditions, or nil if all are met.
-func checkMembers(result admin.Members, members int, nodes []string) error {
-	var names, unmet, absent []string
-	for _, m := range result.Members {
+// countVisible returns the number of other visible nodes that are up.
+func countVisible(members []admin.Member) int {
+	n := 0
+	for _, m := range members {
 		if m.Status == "up" && m.Kind != admin.KindHidden && m.Kind != admin.KindSelf {
-			names = append(names, m.Node)
+			n++
 		}
 	}
-	if len(names) < members {
-		unmet = append(unmet, fmt.Sprintf("connected to %d of %d members", len(names), members))
+	return n
+}
+
+// checkMembers returns an error that describes the unmet conditions, or nil if all are met.
+func checkMembers(result admin.Members, members int, nodes []string) error {
+	var unmet, absent []string
+	if n := countVisible(result.Members); n < members {
+		unmet = append(unmet, fmt.Sprintf("connected to %d of %d members", n, members))
 	}
 	for _, name := range nodes {
-		matches := func(member string) bool { return cli.Matches(name, member) }
-		if !matches(result.Node) && !slices.ContainsFunc(names, matches) {
+		matches := func(m admin.Member) bool { return m.Status == "up" && cli.Matches(name, m.Node) }
+		if !cli.Matches(name, result.Node) && !slices.ContainsFunc(result.Members, matches) {
 			unmet = append(unmet, "not connected to "+name)
 			absent = append(absent, name)
 		}

@@ -358,10 +358,10 @@ func newTracker(c *condition, polls bool) *tracker {
 // poll queries a node's members until the condition is met or ctx is done. It fails if the node can't list them.
 func (c *tracker) poll(ctx context.Context, t remote.Target) error {
 	for pace.Sleep(ctx, pollTime) {
-		switch names, err := t.Visible(ctx); {
+		switch peers, err := t.Peers(ctx); {
 		case errors.Is(err, dist.ErrUnsupported):
 			return refusal{err}
-		case err == nil && c.matchesCount(len(names)):
+		case err == nil && c.matchesCount(countVisible(peers)):
 			c.met.Store(true)
 			return nil
 		}

@@ -133,6 +133,10 @@ func (t Target) goPeers(ctx context.Context) ([]admin.Member, error) {
 	if err != nil { // it has no event server
 		visible, err = t.Visible(ctx)
 	}
+	return asMembers(visible, hidden), err
+}
+
+func asMembers(visible, hidden []string) []admin.Member {
 	var members []admin.Member
 	for _, name := range visible {
 		members = append(members, admin.Member{Node: name, Status: "up", Kind: admin.KindVisible})
@@ -140,13 +144,30 @@ func (t Target) goPeers(ctx context.Context) ([]admin.Member, error) {
 	for _, name := range hidden {
 		members = append(members, admin.Member{Node: name, Status: "up", Kind: admin.KindHidden})
 	}
-	return members, err
+	return members
 }
 
 // Visible returns the target's nodes(), except for the local node.
-func (t Target) Visible(ctx context.Context) ([]string, error) {
+func (t Target) Visible(ctx context.Context) ([]string, error) { return t.names(ctx) }
+
+// Peers returns the names and kinds of the target's visible and hidden peers. The visible peers of a hidden Go node count
+// as visible, although they aren't in its nodes().
+func (t Target) Peers(ctx context.Context) ([]admin.Member, error) {
+	hidden, err := t.names(ctx, gen.Atom("hidden"))
+	if errors.Is(err, node.ErrUndef) {
+		return t.goPeers(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	visible, err := t.Visible(ctx)
+	return asMembers(visible, hidden), err
+}
+
+// names calls erlang:nodes on the target, and returns the result without the local node.
+func (t Target) names(ctx context.Context, args ...any) ([]string, error) {
 	var names []gen.Atom
-	if err := t.From.RPC(ctx, t.Name, "erlang", "nodes", &names); err != nil {
+	if err := t.From.RPC(ctx, t.Name, "erlang", "nodes", &names, args...); err != nil {
 		return nil, err
 	}
 	var list []string
