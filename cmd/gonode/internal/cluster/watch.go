@@ -6,12 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -45,9 +41,11 @@ func Watch(a *cli.App) *cobra.Command {
 		Use:   "watch [NODE...]",
 		Short: "Print when nodes join and leave a cluster",
 		Long: `Connect to the given nodes and their peers, and print a line whenever a node joins or leaves. The command
-waits for nodes that aren't running yet, and exits if a node refuses the connection.
+waits for nodes that aren't running yet, and exits if a node refuses the connection. It shows only its own
+connections: to see when two nodes lose each other, use gonode members -w NODE.
 
-Without NODE, watch the local node started with gonode run. The command keeps running if that node restarts.
+Without NODE, watch the local node started with gonode run. The command waits for that node to start, for ten
+seconds or as long as --for, and keeps running if it restarts. Nodes that leave during a restart aren't reported.
 
 With --until, exit as soon as the condition is met. The exit code is 6 if it isn't met within --for.`,
 		Example: `  gonode watch
@@ -109,9 +107,50 @@ func (f *watchFlags) printer(a *cli.App) *eventlog.Printer {
 
 // watchNodes joins the cluster of the targets as a hidden node.
 func (f *watchFlags) watchNodes(ctx context.Context, a *cli.App, targets []string, c *tracker) error {
-	for i, target := range targets {
-		targets[i] = f.FullName(ctx, a, target, queryTime)
+	if err := f.awaitCookie(ctx, a); err != nil {
+		return err
 	}
+	names := f.fullNames(ctx, a, targets)
+	for {
+		err := f.watchNamed(ctx, a, names, c)
+		if !isPermanent(err) {
+			return err
+		}
+		// If a target has no host and wasn't running yet, its full name was a guess.
+		guessed := names
+		if names = f.fullNames(ctx, a, targets); slices.Equal(names, guessed) {
+			return err
+		}
+		c.reset()
+	}
+}
+
+// awaitCookie waits until there is a cookie, because Erlang writes one when it starts its first node.
+func (f *watchFlags) awaitCookie(ctx context.Context, a *cli.App) error {
+	for isFirst := true; ; isFirst = false {
+		_, err := f.Cookie.Load(a)
+		if !errors.Is(err, cli.ErrNoCookie) {
+			return err
+		}
+		if isFirst {
+			a.Report(fmt.Errorf("waiting for the cookie: %w", err))
+		}
+		if !pace.Sleep(ctx, pollTime) {
+			return err
+		}
+	}
+}
+
+func (f *watchFlags) fullNames(ctx context.Context, a *cli.App, targets []string) []string {
+	names := make([]string, len(targets))
+	for i, target := range targets {
+		names[i] = f.FullName(ctx, a, target, queryTime)
+	}
+	return names
+}
+
+// watchNamed is like watchNodes for targets that have their full names.
+func (f *watchFlags) watchNamed(ctx context.Context, a *cli.App, targets []string, c *tracker) error {
 	for _, target := range targets {
 		if err := dist.CompareNames(targets[0], target); err != nil {
 			return err
@@ -228,7 +267,7 @@ var errStopped = errors.New("the node has stopped")
 
 // watchDaemon prints the events of a gonode run process.
 func (f *watchFlags) watchDaemon(ctx context.Context, a *cli.App, _ []string, c *tracker) error {
-	d, err := f.find(a)
+	d, err := f.awaitDaemon(ctx, a)
 	if err != nil {
 		return err
 	}
@@ -243,6 +282,25 @@ func (f *watchFlags) watchDaemon(ctx context.Context, a *cli.App, _ []string, c 
 		}
 	}
 	return err
+}
+
+// awaitDaemon waits until the gonode run process that the flags select is listening.
+func (f *watchFlags) awaitDaemon(ctx context.Context, a *cli.App) (*daemon, error) {
+	defer a.Busy("waiting for gonode run")()
+	waiting, cancel := context.WithTimeout(ctx, cmp.Or(f.duration, responseTime))
+	defer cancel()
+	for {
+		d, err := f.find(a)
+		if err == nil {
+			if _, err = d.members(waiting); cli.ExitCode(err) != cli.ExitUnreachable {
+				return d, nil // follow reports any other error
+			}
+			err = fmt.Errorf("ask %s: %w", d, err)
+		}
+		if isPermanent(err) || !pace.Sleep(waiting, pollTime) {
+			return nil, err
+		}
+	}
 }
 
 // follow prints events until ctx is done, the condition is met or writing fails. It reconnects if an earlier connection
@@ -312,129 +370,4 @@ func (r *eventReader) handle(ev eventjson.Event) error {
 		return io.EOF
 	}
 	return nil
-}
-
-// condition is the value of --until.
-type condition struct {
-	text string
-	op   string // "up", "down", or an operator that compares the member count with n
-	n    int
-	node string
-}
-
-// parseCondition parses members>=2, up a@host or down a@host.
-func parseCondition(s string) (*condition, error) {
-	if m := regexp.MustCompile(`^\s*members\s*(>=|<=|==|!=|=|>|<)\s*(\d{1,9})\s*$`).FindStringSubmatch(s); m != nil {
-		n, _ := strconv.Atoi(m[2]) // only digits
-		return &condition{text: s, op: m[1], n: n}, nil
-	}
-	word, name, _ := strings.Cut(strings.TrimSpace(s), " ")
-	if word != "up" && word != "down" {
-		return nil, errors.New("want members>=2 (or <=, >, <, =, !=), 'up a@host' or 'down a@host'")
-	}
-	target, err := cli.ParseTarget(name)
-	return &condition{text: s, op: word, node: target}, err
-}
-
-// tracker tracks the members and checks the condition after each event. Only the met field is safe for concurrent use.
-type tracker struct {
-	*condition
-	polls  bool // count members by polling, because this node may not be connected to all of them
-	up     map[string]bool
-	synced bool
-	gone   bool // the node in a "down" condition has gone down
-	wasUp  bool // the node in the condition was up before the last reset
-	met    atomic.Bool
-}
-
-func newTracker(c *condition, polls bool) *tracker {
-	if c == nil {
-		c = &condition{}
-	}
-	countsMembers := c.op != "" && c.node == ""
-	return &tracker{condition: c, polls: polls && countsMembers, up: map[string]bool{}}
-}
-
-// poll queries a node's members until the condition is met or ctx is done. It fails if the node can't list them.
-func (c *tracker) poll(ctx context.Context, t remote.Target) error {
-	for pace.Sleep(ctx, pollTime) {
-		switch peers, err := t.Peers(ctx); {
-		case errors.Is(err, dist.ErrUnsupported):
-			return refusal{err}
-		case err == nil && c.matchesCount(countVisible(peers)):
-			c.met.Store(true)
-			return nil
-		}
-	}
-	return nil
-}
-
-// reset clears the known members, because the event stream is about to list them again.
-func (c *tracker) reset() {
-	_, c.wasUp = c.up[c.node]
-	c.synced = false
-	c.up = map[string]bool{}
-}
-
-// update applies an event and reports whether the condition is met. The condition is not checked until all initial
-// members are known.
-func (c *tracker) update(ev eventjson.Event) bool {
-	switch ev.Name {
-	case eventjson.NodeUp:
-		if c.node != "" && cli.Matches(c.node, ev.Node) {
-			c.node = ev.Node // use the full name, since the user may have omitted the host
-		}
-		c.up[ev.Node] = ev.Hidden == nil || !*ev.Hidden
-	case eventjson.NodeDown:
-		delete(c.up, ev.Node)
-		if ev.Node == c.node {
-			c.gone = true
-		}
-	case eventjson.Synced:
-		c.synced = true
-		if _, isUp := c.up[c.node]; c.wasUp && !isUp { // its nodedown event was lost in the reset
-			c.gone = true
-		}
-	}
-	if c.synced && c.holds() {
-		c.met.Store(true)
-	}
-	return c.met.Load()
-}
-
-func (c *tracker) holds() bool {
-	_, up := c.up[c.node]
-	switch {
-	case c.op == "up":
-		return up
-	case c.op == "down":
-		return c.gone
-	case c.polls:
-		return false
-	}
-	n := 0
-	for _, visible := range c.up {
-		if visible {
-			n++
-		}
-	}
-	return c.matchesCount(n)
-}
-
-func (c *condition) matchesCount(n int) bool {
-	switch c.op {
-	case ">=":
-		return n >= c.n
-	case "<=":
-		return n <= c.n
-	case ">":
-		return n > c.n
-	case "<":
-		return n < c.n
-	case "!=":
-		return n != c.n
-	case "=", "==":
-		return n == c.n
-	}
-	return false
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"testing"
 
+	"ergo.services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
 	"gonode/events"
@@ -13,6 +14,7 @@ func TestUntilConditionIsMetByExpectedEvent(t *testing.T) {
 	a, b := events.NodeUp{Node: "a@h"}, events.NodeUp{Node: "b@h"}
 	hidden, missed := events.NodeUp{Node: "h@h", Hidden: true}, events.Skipped{}
 	gone, synced := events.NodeDown{Node: "a@h"}, events.Synced{}
+	stopping, restarted := events.NodeDown{Node: "a@h", Reason: gen.Atom("shutdown")}, events.Skipped{Count: 1}
 	for _, tt := range []struct {
 		text   string
 		events []events.Event
@@ -32,15 +34,24 @@ func TestUntilConditionIsMetByExpectedEvent(t *testing.T) {
 		{"down b@h", []events.Event{synced, b, missed, a, synced}, 5},
 		{"down b@h", []events.Event{synced, missed, a, synced}, 0},
 		{"members>=1", []events.Event{synced, hidden, a}, 3},
+		{"down a@h", []events.Event{a, synced, stopping, restarted, synced, a, gone}, 7},
+		{"members<1", []events.Event{a, synced, stopping, restarted, synced, a, gone}, 7},
+		{"members=1", []events.Event{a, b, synced, restarted, synced, a, b, gone}, 8},
+		{"members>=2", []events.Event{a, synced, restarted, synced, b, a}, 6},
 	} {
 		c, err := parseCondition(tt.text)
 		require.NoError(t, err)
 		tracker := newTracker(c, false)
-		met := 0
+		met, creation := 0, "a"
 		for i, ev := range tt.events {
-			if ev == missed {
+			if ev == restarted {
+				creation = "b"
+			}
+			e := eventjson.New("", ev)
+			e.ID = creation + "-1"
+			if ev == missed || ev == restarted {
 				tracker.reset()
-			} else if tracker.update(eventjson.New("", ev)) {
+			} else if tracker.update(e) {
 				met = i + 1
 				break
 			}
