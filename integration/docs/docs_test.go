@@ -80,9 +80,11 @@ var notRun = map[string]string{
 // Anything that it doesn't run must be listed above.
 func TestDocumentation(t *testing.T) {
 	needs.Docs(t)
+	needs.JQ(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
 		s := newFixture(t, c)
 		done := map[string]bool{}
+		var foreign []string
 		listed := func(list map[string]string, text string) bool {
 			for prefix := range list {
 				if strings.HasPrefix(text, prefix) {
@@ -94,8 +96,13 @@ func TestDocumentation(t *testing.T) {
 		}
 		try := func(commands []string) {
 			for _, command := range commands {
-				if !listed(notRun, command) && !done[command] {
-					done[command] = true
+				if listed(notRun, command) || done[command] {
+					continue
+				}
+				done[command] = true
+				if foreignCall.MatchString(command) {
+					foreign = append(foreign, command)
+				} else {
 					s.enter(command)
 				}
 			}
@@ -116,6 +123,14 @@ func TestDocumentation(t *testing.T) {
 				}
 			}
 		}
+		t.Run("OnlySyntaxOfCallsToOtherSoftware", func(t *testing.T) {
+			require.NotEmpty(t, foreign)
+			for _, command := range foreign {
+				p := s.start(s.names.Replace(command))
+				harness.Eventually(t, command+" exits", p.Ended)
+				require.Contains(t, p.Stderr.String(), "hint: the node exports no function", command)
+			}
+		})
 		for _, list := range []map[string]string{testedElsewhere, notRun} {
 			for prefix := range list {
 				require.True(t, done[prefix], "the documentation has no %s any more", prefix)
@@ -146,24 +161,18 @@ type fixture struct {
 	names *strings.Replacer
 }
 
-// stubs is Erlang code that loads imitations of functions from RabbitMQ, Elixir and others, and starts the processes that
-// the examples use.
-const stubs = `Load = fun({M, F, N, Value}) ->
-		Function = {function, 1, F, N, [{clause, 1, [{var, 1, '_'} || _ <- lists:seq(1, N)], [], [erl_parse:abstract(Value)]}]},
-		{ok, M, Code} = compile:forms([{attribute, 1, module, M}, {attribute, 1, export, [{F, N}]}, Function]),
-		{module, M} = code:load_binary(M, "", Code)
-	end,
-	lists:foreach(Load, [{rabbit, is_booted, 0, true}, {rabbit_alarm, get_alarms, 0, []}, {rabbit_vhost_sup_sup, check, 0, []},
-		{ejabberd, is_loaded, 0, true}, {emqx, is_running, 0, true}, {'Elixir.Shop.Health', check, 0, ok}, {'Elixir.String', upcase, 1, <<"ABC">>},
-		{'Elixir.Supervisor', which_children, 1, []}]),
-	gonode_test:recorder(worker),
+// foreignCall matches the commands that call functions of RabbitMQ, ejabberd, EMQX or Elixir, which the fixture lacks.
+var foreignCall = regexp.MustCompile(`gonode call \S+ (rabbit|ejabberd|emqx|[A-Z])`)
+
+// startProcesses is Erlang code that starts the processes that the examples use.
+const startProcesses = `gonode_test:recorder(worker),
 	register(counter, spawn(fun() -> receive {'$gen_call', From, get} -> gen_server:reply(From, 1) end end))`
 
 func newFixture(t *testing.T, c *harness.Cluster) *fixture {
 	t.Helper()
 	secret := func(o *beam.Options) { o.Cookie = "secret" }
 	a := c.Beam("a", secret)
-	harness.Eval(t, a, "true", stubs)
+	harness.Eval(t, a, "true", startProcesses)
 	for _, name := range []string{"b", "c"} {
 		c.Beam(name, secret)
 		harness.Eval(t, a, "pong", "net_adm:ping('%s@127.0.0.1')", name)
@@ -206,7 +215,6 @@ func newFixture(t *testing.T, c *harness.Cluster) *fixture {
 	s.write("gossip.secret", "secret")
 	s.write("cookie", "secret")
 	s.write("ssl_dist.conf", "[{client, [{verify, verify_none}]}].\n")
-	s.write("tools", "command -v jq > /dev/null || jq() { cat; }\n") // jq may not be installed
 	require.NoError(t, os.MkdirAll(filepath.Join(s.dir, ".config/fish/completions"), 0o700))
 	s.start("gonode run --hidden --name go@127.0.0.1 --strategy epmd --hosts a@127.0.0.1,b@127.0.0.1,c@127.0.0.1 --http " + s.port)
 	s.enter("gonode wait --members 3")
@@ -225,7 +233,7 @@ func (s *fixture) start(command string) *harness.Program {
 	s.c.T.Helper()
 	return s.c.Shell(command, func(cmd *exec.Cmd) {
 		cmd.Path, cmd.Args[0], cmd.Dir = "/bin/bash", "bash", s.dir
-		cmd.Env = append(cmd.Env, "HOME="+s.dir, "BASH_ENV="+filepath.Join(s.dir, "tools"), "GONODE_COOKIE=secret",
+		cmd.Env = append(cmd.Env, "HOME="+s.dir, "GONODE_COOKIE=secret",
 			"EMQX_NODE__COOKIE=secret",
 			"GONODE_INTERVAL=10ms", "GONODE_FOR=10ms", "GONODE_DEMO_FOR=10ms", "GONODE_TIMEOUT=3m", "GONODE_STEP_TIMEOUT=3m")
 	})
