@@ -131,7 +131,7 @@ func TestDynamicNamesAreReusedAndHiddenFromSubscribers(t *testing.T) {
 
 // A second node with the same name takes over the connection, unless Config.Yield is set. The first node doesn't reclaim
 // it.
-func TestSecondNodeWithSameNameTakesOverUnlessYieldIsSet(t *testing.T) {
+func TestDisplacedNodeReconnectsOnceItsNamesakeHasStopped(t *testing.T) {
 	t.Parallel()
 	port := freeport.Get()
 	shop := start(t, "shop@127.0.0.1", port)

@@ -167,7 +167,7 @@ func TestConnectAndDisconnectPublishEvents(t *testing.T) {
 	require.False(t, a.Disconnect("b@127.0.0.1"))
 }
 
-func TestSimultaneousDialsProduceOneConnection(t *testing.T) {
+func TestNodesThatDialEachOtherOverTCPCanDisconnectAndRepeat(t *testing.T) {
 	t.Parallel()
 	a, b := twoNodes(t, func(c *Config) { c.MeshInterval = -1 }) // keep the mesh from dialing
 	sub := a.Events().Subscribe(t.Context())

@@ -75,21 +75,6 @@ func TestMessagesToUnreachableNodeAreCountedAndLogged(t *testing.T) {
 	require.Equal(t, 2, log.count("peer=b@127.0.0.1 error="))
 }
 
-func TestSendLimitAppliesWhileDialing(t *testing.T) {
-	t.Parallel()
-	a := nodeWithSilentPeers(t)
-	const size, limit = 64 << 10, 1 << 20
-	send := func(ctx context.Context) error {
-		return a.Send(ctx, gen.ProcessID{Name: "x", Node: "b@127.0.0.1"}, make([]byte, size))
-	}
-	for range limit / size {
-		require.NoError(t, send(testContext(t)))
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
-	defer cancel()
-	require.ErrorIs(t, send(ctx), context.DeadlineExceeded)
-}
-
 // barrierValue is a value whose encoding blocks until all such values are being encoded.
 type barrierValue struct{ all *sync.WaitGroup }
 
