@@ -50,7 +50,7 @@ func Visitors() Option {
 // Notify calls f whenever a new event is available to [Subscription.TryNext], and after [Hub.Close]. Calls
 // may be concurrent.
 //
-// The publisher waits for f, so f must not block. If it panics or takes longer than a second, the failure is
+// The publisher waits for f, so f must not block. If it panics or takes longer than two seconds, the failure is
 // logged to Hub.Logger with its source location. While a call hangs, f is not called again.
 func Notify(f func()) Option {
 	return func(s *Subscription) {
@@ -62,7 +62,7 @@ func Notify(f func()) Option {
 	}
 }
 
-// notifyTime is how long a Notify callback may run.
+// notifyTime is how long a Notify callback may run, before the second of grace that safe.Run adds.
 const notifyTime = time.Second
 
 // Since resumes an earlier subscription after the event with the given Seq. Instead of the nodes that are

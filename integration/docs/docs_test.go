@@ -36,7 +36,7 @@ var testedElsewhere = map[string]string{
 	"docs/migrating.md":                      "TestMigrationGuide",
 	"docs/erlang.md":                         "TestErlangDocWorks",
 	"docs/streams.md elixir":                 "TestGeneratedClientUploads",
-	"docs/protocol.md erlang":                "TestErlangStreamExamplesInManualWork",
+	"docs/stream-protocol.md erlang":         "TestErlangStreamExamplesInManualWork",
 	"docs/calling-beam.md console":           "TestFirstSectionOfCallingBeamDocWorks",
 	"docs/calling-beam.md elixir":            "TestPhoenixContextRecipes",
 	"docs/inspecting.md dockerfile":          "integration/compose",

@@ -100,7 +100,7 @@ func TestGeneratedClientUploads(t *testing.T) {
 	})
 }
 
-// The Erlang examples in docs/protocol.md use the stream protocol directly, without a generated module.
+// The Erlang examples in docs/stream-protocol.md use the stream protocol directly, without a generated module.
 func TestErlangStreamExamplesInManualWork(t *testing.T) {
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		require.NoError(t, node.ServeMethods(c.GoNode("files"), "files", node.Methods{
@@ -108,7 +108,7 @@ func TestErlangStreamExamplesInManualWork(t *testing.T) {
 			"total(rows)":    totalCents,
 		}))
 		b := c.Beam("b")
-		blocks := manual.Blocks(harness.ReadFile(t, "docs/protocol.md"), "erlang")
+		blocks := manual.Blocks(harness.ReadFile(t, "docs/stream-protocol.md"), "erlang")
 		require.Len(t, blocks, 2)
 		for i, want := range []string{`[<<"README.md">>]`, "{ok,1000000}"} {
 			require.Equal(t, want, b.Eval(t, strings.TrimSuffix(strings.TrimSpace(blocks[i]), ".")))
