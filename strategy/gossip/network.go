@@ -89,7 +89,7 @@ func (n *network) close() {
 	}
 }
 
-// refresh rereads the host's interfaces, joins the multicast groups on new ones, and rebuilds n.destinations.
+// refresh rereads the host's interfaces, updates the memberships in multicast groups, and rebuilds n.destinations.
 func (n *network) refresh() {
 	all, err := interfaces()
 	n.report("interfaces", err)
@@ -105,6 +105,7 @@ func (n *network) refresh() {
 	if n.s.BroadcastOnly {
 		n.destinations = n.broadcastDestinations()
 	} else {
+		n.leaveUnusedGroups()
 		n.destinations = n.joinGroups()
 	}
 }
@@ -132,11 +133,28 @@ func (n *network) broadcastAddresses() []netip.Addr {
 	return addrs
 }
 
+// leaveUnusedGroups leaves the groups on the interfaces that are no longer in use. Linux allows a socket only 20
+// memberships by default, and keeps counting those of an interface that has been deleted.
+func (n *network) leaveUnusedGroups() {
+	for _, d := range n.destinations {
+		isInUse := slices.ContainsFunc(n.interfaces, func(f iface) bool {
+			return f.Index == d.index && f.Name == d.name && f.needsGroups()
+		})
+		if !isInUse {
+			// Ignore the error, because other systems may have dropped the membership together with the interface.
+			_ = n.conn.LeaveGroup(&net.Interface{Index: d.index, Name: d.name}, net.UDPAddrFromAddrPort(d.to))
+		}
+	}
+}
+
+// needsGroups reports whether the socket should be a member of the multicast groups on f.
+func (f iface) needsGroups() bool { return f.used && len(f.addrs) > 0 }
+
 // joinGroups joins each group on the interfaces in use, and returns a destination for each membership, old or new.
 func (n *network) joinGroups() []destination {
 	var joined []destination
 	for _, f := range n.interfaces {
-		if !f.used || len(f.addrs) == 0 {
+		if !f.needsGroups() {
 			continue
 		}
 		for _, g := range n.s.groups() {
@@ -155,7 +173,7 @@ func (n *network) joinGroups() []destination {
 
 func (n *network) join(f iface, group netip.Addr) bool {
 	err := n.conn.JoinGroup(&f.Interface, &net.UDPAddr{IP: group.AsSlice()})
-	if syserr.Is(err, syscall.EADDRINUSE) { // the socket already joined the group before the interface went down
+	if syserr.Is(err, syscall.EADDRINUSE) { // the socket is still a member, because it couldn't leave the group
 		err = nil
 	}
 	if err != nil {
