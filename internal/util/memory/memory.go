@@ -20,10 +20,15 @@ func Limit() int64 {
 }
 
 // LimitHeap makes Go collect garbage before the program exceeds its container's memory limit. Without a heap limit, the
-// heap doubles before each collection, and the kernel may kill the program. It does nothing if GOMEMLIMIT is set.
-func LimitHeap() {
-	container := containerLimit()
-	if container < math.MaxInt64 && os.Getenv("GOMEMLIMIT") == "" {
+// heap doubles before each collection, and the kernel may kill the program. It does nothing if GOMEMLIMIT is set,
+// or if the program has set a limit itself.
+func LimitHeap() { limitHeap(containerLimit()) }
+
+func limitHeap(container int64) {
+	if os.Getenv("GOMEMLIMIT") != "" || debug.SetMemoryLimit(-1) != math.MaxInt64 {
+		return
+	}
+	if container < math.MaxInt64 {
 		debug.SetMemoryLimit(heapPart(container))
 	}
 }

@@ -66,3 +66,13 @@ func TestLimit(t *testing.T) {
 	debug.SetMemoryLimit(0)
 	require.Equal(t, 8<<20, Part(8, 20<<20))
 }
+
+func TestLimitHeapKeepsLimitOfProgram(t *testing.T) {
+	t.Setenv("GOMEMLIMIT", "")
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1))
+	for own, want := range map[int64]int64{math.MaxInt64: 900 << 20, 256 << 20: 256 << 20, 950 << 20: 950 << 20} {
+		debug.SetMemoryLimit(own)
+		limitHeap(1000 << 20)
+		require.Equal(t, want, debug.SetMemoryLimit(-1))
+	}
+}
