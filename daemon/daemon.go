@@ -23,6 +23,9 @@ import (
 type Options struct {
 	// Configure is called once, before the node starts, to adjust its configuration. Flags, environment variables and the
 	// configuration file have already been applied to cfg. Changes made by Configure survive a reload of the file.
+	//
+	// Configure may modify the strategies in cfg.Topologies. A strategy is created again if a reload changes its topology,
+	// or if Configure changes cfg.Name, cfg.EPMDPort or cfg.Logger. Only changes to its exported fields are kept then.
 	Configure func(cfg *node.Config)
 
 	// Start is called after the node has started. It should set up services and processes, and then return. If it returns
@@ -65,7 +68,8 @@ type Options struct {
 // program can replace gonode in the manifests in deploy/kubernetes.
 //
 // Main applies the configured log level and format to slog.Default() and package log, unless the program has already
-// customized them. In a container, it sets Go's memory limit to 90% of the container's limit, unless GOMEMLIMIT is set.
+// customized them. In a container, it sets Go's memory limit to 90% of the container's limit, unless GOMEMLIMIT or
+// the program has set one.
 //
 // Messages from these two loggers, and errors from the node's logger, are written synchronously, so log.Fatal doesn't
 // lose its message. The version shown in the log, in the metrics and by --version is the Git tag of the main module,
@@ -91,7 +95,7 @@ type Options struct {
 // A child uses its parent's TLS options, unless it is configured with TLS files of its own. If it can't honor them, it
 // logs a warning and has no other connection than the one to its parent.
 func Main(o Options) {
-	signal.Ignore(syscall.SIGPIPE)
+	program.SurviveClosedPipes()
 	supervisor := parent.Adopt()
 	a := &cli.App{
 		Name:  strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe"),

@@ -128,6 +128,17 @@ func TestWaitsForPredecessorToShutDown(t *testing.T) {
 	}
 }
 
+// A shell that has inherited an ignored SIGPIPE can't restore it, so the writers in its pipelines would never end.
+func TestHookDoesNotInheritIgnoredSIGPIPE(t *testing.T) {
+	t.Parallel()
+	epmdPort := freeport.Get()
+	startCaller(t, epmdPort, nil)
+	p := startProcess(t, nil, "--name", "program@127.0.0.1", "--epmd-port", fmt.Sprint(epmdPort),
+		"--strategy", "epmd", "--hosts", "peer@127.0.0.1", "--hook", "nodeup=kill -PIPE $$; exit 1")
+	p.waitForLog("hook failed")
+	require.Contains(t, p.log(), "signal: broken pipe")
+}
+
 func TestZeroDrainTimeInterruptsRunningCalls(t *testing.T) {
 	t.Parallel()
 	epmdPort := freeport.Get()

@@ -10,5 +10,8 @@ func ownGroup(*exec.Cmd) {}
 // detach does nothing.
 func detach(*exec.Cmd) {}
 
+// SurviveClosedPipes does nothing, since there is no SIGPIPE.
+func SurviveClosedPipes() {}
+
 // startReaper does nothing.
 func startReaper() {}

@@ -31,6 +31,10 @@ func ownGroup(cmd *exec.Cmd) {
 // detach makes cmd run in a new session, without a terminal.
 func detach(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} }
 
+// SurviveClosedPipes makes a write to a closed standard output or standard error return an error, instead of killing this
+// process. It catches SIGPIPE, because child processes would inherit an ignored signal, and their pipelines wouldn't end.
+func SurviveClosedPipes() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
+
 var reaperOnce sync.Once
 
 // startReaper starts reaping orphaned processes if this program is PID 1, as in a container. Otherwise they would remain

@@ -14,5 +14,8 @@ func detach(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{CreationFlags: detachedProcess | syscall.CREATE_NEW_PROCESS_GROUP}
 }
 
+// SurviveClosedPipes does nothing, since there is no SIGPIPE.
+func SurviveClosedPipes() {}
+
 // startReaper does nothing, since there are no zombies.
 func startReaper() {}

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -39,8 +40,8 @@ const (
 	waitDelay  = time.Second // how long the output may stay open after the program has exited
 )
 
-// Run runs the program and waits for it to exit. Processes that it has started in the background keep running. An error
-// includes the last part of the output.
+// Run runs the program and waits for it to exit. Processes that it has started in the background keep running, and their
+// later output is discarded. An error includes the last part of the output.
 //
 // On Unix, the program runs in a process group of its own. When ctx is done, the whole group is killed.
 func (p Program) Run(ctx context.Context) error {
@@ -69,27 +70,75 @@ func (p Program) run(ctx context.Context, stdout io.Writer) (string, error) {
 		defer cancel()
 		ctx = timed
 	}
-	var message tail
-	cmd := p.command(ctx)
-	cmd.Stderr = &message
-	cmd.Stdout = stdout
-	if stdout == nil {
-		cmd.Stdout = &message
-	}
 	startReaper()
-	err := cmd.Run()
-	if errors.Is(err, exec.ErrWaitDelay) {
-		err = nil
-		if stdout != nil {
-			// Kill the rest of the process group. This is safe, because a group's ID isn't reused while it has members.
-			_ = cmd.Cancel()
-			err = errLeftover
-		}
+	var output tail
+	var err error
+	if stdout == nil {
+		err = runAndKeepJobs(p.command(ctx), &output)
+	} else {
+		err = runAndKillJobs(p.command(ctx), stdout, &output)
 	}
 	if cause := context.Cause(ctx); cause != nil && err != nil {
 		err = cause
 	}
-	return message.String(), describe(err, message.String())
+	message := output.String()
+	return message, describe(err, message)
+}
+
+// runAndKillJobs runs cmd. It kills the background jobs of cmd, and fails, if they hold the output open.
+func runAndKillJobs(cmd *exec.Cmd, stdout, stderr io.Writer) error {
+	cmd.Stdout = stdout
+	cmd.Stderr = stderr
+	err := cmd.Run()
+	if errors.Is(err, exec.ErrWaitDelay) {
+		// Kill the rest of the process group. This is safe, because a group's ID isn't reused while it has members.
+		_ = cmd.Cancel()
+		return errLeftover
+	}
+	return err
+}
+
+// runAndKeepJobs runs cmd, and copies both of its outputs. It uses a pipe of its own, because package exec would close
+// the pipe, and a background job of cmd would then die of SIGPIPE when it prints.
+func runAndKeepJobs(cmd *exec.Cmd, output *tail) error {
+	r, w, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	closed := make(chan struct{})
+	go func() { // exits when all processes have closed the pipe, or when discardRest has handed it over
+		defer close(closed)
+		defer r.Close()
+		_, _ = io.Copy(output, r)
+	}()
+	cmd.Stdout = w
+	cmd.Stderr = w
+	err = cmd.Run()
+	w.Close()
+	select {
+	case <-closed:
+	case <-time.After(waitDelay):
+		discardRest(r)
+	}
+	if errors.Is(err, exec.ErrWaitDelay) { // a job holds the standard input open
+		return nil
+	}
+	return err
+}
+
+// discardRest hands a pipe over to a process that reads it to the end, so that the writers can outlive this process. If
+// that process can't be started, the pipe stays open.
+func discardRest(pipe *os.File) {
+	cat, err := exec.LookPath("cat")
+	if err != nil {
+		return
+	}
+	// The shell exits at once, so that this process doesn't have to wait for cat.
+	shell := Detached([]string{"/bin/sh", "-c", `"$0" <&3 &`, cat})
+	shell.ExtraFiles = []*os.File{pipe}
+	if err := shell.Run(); err == nil {
+		pipe.Close()
+	}
 }
 
 // command returns the command for p, without its outputs.
@@ -139,11 +188,16 @@ func (h *head) Write(p []byte) (int, error) {
 	return h.b.Write(p)
 }
 
-// tail stores the last bytes of output, up to maxMessage.
-type tail struct{ last []byte }
+// tail stores the last bytes of output, up to maxMessage. It is safe for concurrent use.
+type tail struct {
+	mu   sync.Mutex
+	last []byte
+}
 
 // Write implements io.Writer.
 func (t *tail) Write(p []byte) (int, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	t.last = append(t.last, p...)
 	if extra := len(t.last) - maxMessage; extra > 0 {
 		t.last = append(t.last[:0], t.last[extra:]...)
@@ -153,6 +207,8 @@ func (t *tail) Write(p []byte) (int, error) {
 
 // String returns the output on one line.
 func (t *tail) String() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	return strings.Join(strings.Fields(strings.ToValidUTF8(string(t.last), "?")), " ")
 }
 
