@@ -59,13 +59,13 @@ func New(cfg Config) (*Runner, error) {
 		if names[h.Name] > 1 {
 			h.Name = fmt.Sprintf("%s-%d", h.Name, names[h.Name])
 		}
-		r.hooks = append(r.hooks, &activeHook{Hook: h, runner: r, client: newClient()})
+		r.hooks = append(r.hooks, &activeHook{Hook: h, runner: r, client: newClient(h.Timeout)})
 	}
 	return r, nil
 }
 
 // Run runs the hooks until the hub is closed and all queued events have been handled, and then returns nil. If ctx is
-// done first, Run kills any running programs and returns the context's cause.
+// done first, Run kills any running programs, logs the events that weren't handled, and returns the context's cause.
 func (r *Runner) Run(ctx context.Context) error {
 	if len(r.hooks) > 0 {
 		r.cfg.Logger.Info("hooks started", "hooks", r.list())
@@ -81,6 +81,7 @@ func (r *Runner) Run(ctx context.Context) error {
 	}
 	workers.Wait()
 	for _, h := range r.hooks {
+		h.logDropped()
 		h.client.CloseIdleConnections()
 	}
 	return context.Cause(ctx)
@@ -95,7 +96,8 @@ func (h *activeHook) subscribe(ctx context.Context) (sub *events.Subscription, u
 			cancel()
 		}
 	}
-	sub = h.runner.cfg.Hub.Subscribe(ctx, append(h.options(), events.Notify(cancelIfClosed))...)
+	// The subscription outlives ctx, which would otherwise discard the queue before logDropped has read it.
+	sub = h.runner.cfg.Hub.Subscribe(context.WithoutCancel(ctx), append(h.options(), events.Notify(cancelIfClosed))...)
 	h.sub.Store(sub)
 	cancelIfClosed() // the hub may have closed already
 	return sub, func() {
@@ -125,18 +127,45 @@ func (h *activeHook) options() []events.Option {
 
 // work handles events one at a time.
 func (h *activeHook) work(ctx context.Context, sub *events.Subscription) {
-	for {
+	for ctx.Err() == nil {
 		ev, err := sub.Next(ctx)
 		if err != nil {
 			return
 		}
-		if skipped, ok := ev.(events.Skipped); ok {
-			h.skipped.Add(skipped.Count)
-			h.log().Warn("slow hook skipped events", "hook", h.Name, "events", skipped.Count)
-		}
-		if published, ok := h.Events.match(eventjson.New(h.runner.cfg.Self, ev)); ok {
+		if published, ok := h.accept(ev); ok {
 			h.handle(ctx, published)
 		}
+	}
+}
+
+// accept reports whether the hook runs for ev, and returns the event that it receives. It counts and logs skipped events.
+func (h *activeHook) accept(ev events.Event) (eventjson.Event, bool) {
+	if skipped, ok := ev.(events.Skipped); ok {
+		h.skipped.Add(skipped.Count)
+		h.log().Warn("slow hook skipped events", "hook", h.Name, "events", skipped.Count)
+	}
+	return h.Events.match(eventjson.New(h.runner.cfg.Self, ev))
+}
+
+// maxDropped is the number of dropped events that the log names for each hook.
+const maxDropped = 20
+
+// logDropped logs the events that are still in the queue after the workers have exited.
+func (h *activeHook) logDropped() {
+	sub := h.sub.Load()
+	var dropped []string
+	for {
+		ev, ok := sub.TryNext()
+		if !ok {
+			break
+		}
+		if published, ok := h.accept(ev); ok {
+			dropped = append(dropped, strings.TrimSpace(published.Name+" "+published.Node))
+		}
+	}
+	if len(dropped) > 0 {
+		first := strings.Join(dropped[:min(len(dropped), maxDropped)], ", ")
+		h.log().Warn("hook events dropped at shutdown", "hook", h.Name, "events", len(dropped), "first", first)
 	}
 }
 
@@ -168,9 +197,11 @@ func (h *activeHook) handle(ctx context.Context, ev eventjson.Event) {
 	default:
 		h.failed.Add(1)
 	}
-	if ctx.Err() == nil {
-		h.log().Warn("hook failed", append(attrs, "error", err)...)
+	if ctx.Err() != nil {
+		h.log().Warn("hook interrupted by shutdown", append(attrs, "error", err)...)
+		return
 	}
+	h.log().Warn("hook failed", append(attrs, "error", err)...)
 }
 
 // Stats are the counters of a hook.

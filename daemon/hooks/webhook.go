@@ -21,6 +21,7 @@ import (
 	"gonode/internal/util/input"
 	"gonode/internal/util/pace"
 	"gonode/internal/util/program"
+	"gonode/internal/util/web"
 )
 
 const (
@@ -36,13 +37,14 @@ const (
 )
 
 // newClient returns a client that doesn't follow redirects, because a signed request is meant only for the configured
-// receiver.
-func newClient() *http.Client {
+// receiver. timeout is the time limit of its requests.
+func newClient(timeout time.Duration) *http.Client {
 	return &http.Client{
 		Transport: &http.Transport{
 			Proxy:               http.ProxyFromEnvironment,
 			MaxIdleConnsPerHost: 1,
 			IdleConnTimeout:     time.Minute,
+			HTTP2:               web.WithPings(nil, timeout),
 		},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
@@ -79,6 +81,9 @@ func (h *activeHook) post(ctx context.Context, ev eventjson.Event) error {
 		pace.Sleep(waiting, wait)
 		if ctx.Err() != nil {
 			return failure
+		}
+		if errors.Is(err, program.ErrTimeout) {
+			h.client.CloseIdleConnections() // the next attempt may be the last, so it can't wait for a ping to fail
 		}
 	}
 }
