@@ -3,6 +3,7 @@ package list
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -18,6 +19,7 @@ import (
 	"gonode/internal/util/input"
 	"gonode/internal/util/web"
 	"gonode/strategy"
+	"gonode/strategy/internal/textfile"
 )
 
 // HTTP is a strategy that fetches a list of nodes from a URL. It sends If-None-Match and If-Modified-Since
@@ -41,8 +43,8 @@ type HTTP struct {
 	// sent only if the scheme, host and port are those of URL. If empty, no token is sent.
 	TokenFile string `config:"token_file" path:"true" default:"(none)"`
 
-	// CAFile is the path of a PEM file with the CA certificates to trust. It is read when Run starts. If
-	// empty, the system's CA certificates are used.
+	// CAFile is the path of a PEM file with the CA certificates to trust. It is read when Run starts, and when
+	// the configuration is reloaded. If empty, the system's CA certificates are used.
 	CAFile string `config:"ca_file" path:"true" default:"(the system's CA certificates)"`
 }
 
@@ -108,29 +110,68 @@ func (h *HTTP) Run(ctx context.Context, out chan<- strategy.Set) error {
 	f := &fetcher{
 		HTTP:    h,
 		client:  &http.Client{Transport: transport, CheckRedirect: checkRedirect},
-		timeout: cmp.Or(h.Timeout, 10*time.Second),
+		timeout: h.timeout(),
 	}
 	return poll("URL "+web.RedactURLs(h.URL), h.Interval, f.get).Run(ctx, out)
 }
 
+func (h *HTTP) timeout() time.Duration { return cmp.Or(h.Timeout, 10*time.Second) }
+
 // transport returns a transport that trusts the certificates in CAFile, or the system's if that is empty.
 func (h *HTTP) transport() (*http.Transport, error) {
-	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport := newTransport()
 	transport.MaxResponseHeaderBytes = 64 << 10
+	transport.HTTP2 = web.WithPings(transport.HTTP2, h.timeout())
 	if h.CAFile == "" {
 		return transport, nil
 	}
+	pool, _, err := h.readCAFile()
+	if err != nil {
+		return nil, err
+	}
+	transport.TLSClientConfig = &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
+	return transport, nil
+}
+
+// newTransport returns a copy of http.DefaultTransport. If the program has replaced that with another type, such as a
+// wrapper for tracing, it can't be copied or configured, so newTransport returns a plain transport.
+func newTransport() *http.Transport {
+	if transport, ok := http.DefaultTransport.(*http.Transport); ok {
+		return transport.Clone()
+	}
+	return &http.Transport{
+		Proxy:               http.ProxyFromEnvironment,
+		ForceAttemptHTTP2:   true,
+		IdleConnTimeout:     90 * time.Second,
+		TLSHandshakeTimeout: 10 * time.Second,
+	}
+}
+
+// readCAFile returns the certificates in CAFile, and its content.
+func (h *HTTP) readCAFile() (*x509.CertPool, []byte, error) {
 	pem, err := os.ReadFile(h.CAFile)
 	if err != nil {
-		return nil, fmt.Errorf("http: CAFile: %w", err)
+		return nil, nil, fmt.Errorf("http: CAFile: %w", err)
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(pem) {
 		problem := h.CAFile + " has no PEM certificates in it"
-		return nil, &strategy.FieldError{Strategy: "http", Field: "CAFile", Problem: problem}
+		return nil, nil, &strategy.FieldError{Strategy: "http", Field: "CAFile", Problem: problem}
 	}
-	transport.TLSClientConfig = &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
-	return transport, nil
+	return pool, pem, nil
+}
+
+// FilesChecksum returns a checksum of CAFile, or an error if Run couldn't use the file. When package daemon reloads its
+// configuration, it restarts the strategy if the checksum has changed.
+func (h *HTTP) FilesChecksum() (string, error) {
+	if h.CAFile == "" || textfile.IsPipe(h.CAFile) {
+		return "", nil
+	}
+	_, pem, err := h.readCAFile()
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(pem)), nil
 }
 
 // checkRedirect limits the number of redirects, rejects redirects from https to http, and removes sensitive headers if

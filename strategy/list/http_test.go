@@ -282,3 +282,36 @@ func TestRedirectToOtherPortDropsToken(t *testing.T) {
 	require.NoError(t, os.WriteFile(s.TokenFile, []byte("secret"), 0o600))
 	require.ErrorContains(t, strategytest.Run(t, s).Next().Partial, "after a redirect to another origin")
 }
+
+func TestHTTPWorksWithWrappedDefaultTransport(t *testing.T) {
+	original := http.DefaultTransport
+	t.Cleanup(func() { http.DefaultTransport = original })
+	http.DefaultTransport = struct{ http.RoundTripper }{original}
+	server := serve(t, respondWith("a@h"))
+	require.Equal(t, "a@h", strategytest.Run(t, fastPolling(server.URL)).Text())
+}
+
+func TestHTTPPingsSilentConnections(t *testing.T) {
+	transport, err := (&HTTP{Timeout: 4 * time.Second}).transport()
+	require.NoError(t, err)
+	require.Equal(t, &http.HTTP2Config{SendPingTimeout: 2 * time.Second, PingTimeout: 4 * time.Second}, transport.HTTP2)
+}
+
+func TestHTTPChecksumFollowsCAFile(t *testing.T) {
+	server := httptest.NewTLSServer(nil)
+	defer server.Close()
+	certificate := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
+	h := &HTTP{CAFile: filepath.Join(t.TempDir(), "ca.pem")}
+	checksum := func(content string) string {
+		require.NoError(t, os.WriteFile(h.CAFile, []byte(content), 0o600))
+		sum, err := h.FilesChecksum()
+		if err != nil {
+			return err.Error()
+		}
+		return sum
+	}
+	first := checksum(certificate)
+	require.Equal(t, first, checksum(certificate))
+	require.NotEqual(t, first, checksum(certificate+certificate))
+	require.Contains(t, checksum(""), "has no PEM certificates")
+}
