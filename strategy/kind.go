@@ -47,7 +47,8 @@ type Options interface {
 	// Make creates the strategy after the options have been set. If the strategy has a Check() error method,
 	// that method is called next. Both should return a *[FieldError] for each invalid option, so that the
 	// error message can point to its position in the file. The results of a Warnings() []error method are
-	// shown as warnings in the same way.
+	// shown as warnings in the same way. If the strategy has a FilesChecksum() (string, error) method, a reload
+	// creates it again when the checksum has changed.
 	Make(Env) (Strategy, error)
 }
 

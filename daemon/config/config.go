@@ -36,10 +36,10 @@ type Config struct {
 	// Warnings describe settings that are accepted but probably unintended.
 	Warnings []string
 
-	// Empty is the path of a configuration file that was empty, if any. A full disk or a failed export can leave such a
-	// file behind, so a running node should not apply a configuration in which Empty is set.
+	// Empty is the path of a configuration file that was empty, if any. See also [Config.Emptied].
 	Empty string
 
+	empty    []string // the paths of all empty files
 	settings []Setting
 	own      any // points to the program's own settings
 }
@@ -56,7 +56,10 @@ func Merge(more []strategy.Kind, layers ...*Layer) (*Config, error) {
 			values = append(values, l.values...)
 			r.warnings = append(r.warnings, l.warnings...)
 			c.own = cmp.Or(l.own, c.own)
-			c.Empty = cmp.Or(l.empty, c.Empty)
+			if l.empty != "" {
+				c.Empty = l.empty
+				c.empty = append(c.empty, l.empty)
+			}
 		}
 	}
 	r.mapping(option{parts: c.options(), unused: []string{ownSection}}, "", "", values)
@@ -112,6 +115,17 @@ func sums(settings []Setting) map[string]sum {
 // Settings returns the values of all keys: first the node's keys, in the order in which they are documented, and then
 // the topologies' keys.
 func (c *Config) Settings() []Setting { return slices.Clone(c.settings) }
+
+// Emptied returns the path of a file that is empty in next but wasn't empty in c, or "". A full disk or a failed export can
+// leave such a file behind, so a running node should not apply next.
+func (c *Config) Emptied(next *Config) string {
+	for _, path := range next.empty {
+		if !slices.Contains(c.empty, path) {
+			return path
+		}
+	}
+	return ""
+}
 
 // Changes lists the keys whose values differ between two configurations.
 type Changes struct {

@@ -222,7 +222,7 @@ func (o *operations) announceShutdown(ctx context.Context, n *node.Node) {
 }
 
 // await waits for the cluster to form. It gives up after limit, unless limit is negative. It fails only if ctx is done.
-func (o *operations) await(ctx context.Context, n *node.Node, limit time.Duration, members int) error {
+func (o *operations) await(ctx context.Context, n *node.Node, limit time.Duration, goal *memberGoal) error {
 	if limit != 0 {
 		waiting, cancel := context.WithCancelCause(ctx)
 		if limit > 0 {
@@ -230,7 +230,7 @@ func (o *operations) await(ctx context.Context, n *node.Node, limit time.Duratio
 		}
 		var extending sync.WaitGroup
 		extending.Go(func() { o.systemd.Extend(waiting, "waiting for other nodes") }) // exits when waiting is canceled
-		err := n.Discovery().WaitMembers(waiting, members)
+		members, err := goal.wait(waiting, n.Discovery())
 		cancel(nil)
 		extending.Wait() // otherwise Extend could overwrite the status that Ready sets
 		if ctx.Err() != nil {
@@ -246,6 +246,39 @@ func (o *operations) await(ctx context.Context, n *node.Node, limit time.Duratio
 	}
 	close(o.formed)
 	return nil
+}
+
+// memberGoal is the number of members that a node waits for at startup. A reload can change it during the wait.
+type memberGoal struct {
+	mu        sync.Mutex
+	count     int
+	interrupt context.CancelFunc // interrupts the wait for count; nil before the wait has begun
+}
+
+func (g *memberGoal) set(count int) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.count = count
+	if g.interrupt != nil {
+		g.interrupt()
+	}
+}
+
+// wait calls WaitMembers with the latest count, and returns that count.
+func (g *memberGoal) wait(ctx context.Context, discovery node.Discovery) (int, error) {
+	for {
+		current, cancel := context.WithCancel(ctx)
+		g.mu.Lock()
+		count := g.count
+		g.interrupt = cancel
+		g.mu.Unlock()
+		err := discovery.WaitMembers(current, count)
+		wasInterrupted := current.Err() != nil && ctx.Err() == nil
+		cancel()
+		if !wasInterrupted {
+			return count, err
+		}
+	}
 }
 
 // logNotifyError logs a failure to notify systemd. It does nothing if err is nil.

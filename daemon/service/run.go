@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/signal"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -197,6 +196,7 @@ func (r *runner) serve(ctx context.Context, fs *pflag.FlagSet, cfg node.Config, 
 		open, release := whileOpen(ctx, r.Stdout)
 		defer release()
 		ctx = open
+		active.recordChecksums()
 	}
 	exported := make(chan struct{})
 	cfg.Exported = exported
@@ -234,7 +234,17 @@ func (r *runner) serve(ctx context.Context, fs *pflag.FlagSet, cfg node.Config, 
 		return err
 	}
 	s.operations = o
-	if err := o.await(ctx, n, wait, cfg.MinMembers); err != nil {
+	started := active.config // from here on, active belongs to the goroutine that reloads it
+	goal := &memberGoal{count: cfg.MinMembers}
+	if len(r.node.Config.Files) > 0 {
+		reloader := &reloader{
+			activeConfig: active, app: r.App, flags: &r.node.Config, flagSet: fs,
+			node: n, started: started, exported: exported, goal: goal,
+		}
+		stop := o.reloadOnHangup(ctx, hangups, reloader.reload)
+		defer stop()
+	}
+	if err := o.await(ctx, n, wait, goal); err != nil {
 		return nil // ctx is done, which is not a failure
 	}
 	r.waiting.Store(false)
@@ -242,19 +252,12 @@ func (r *runner) serve(ctx context.Context, fs *pflag.FlagSet, cfg node.Config, 
 		return err
 	}
 	s.stop = r.program.Stop
-	if err := checkPermissions(n, cfg.Permissions, active.config); err != nil {
+	if err := checkPermissions(n, cfg.Permissions, started); err != nil {
 		return err
 	}
 	close(exported)
 	close(o.ready.started)
 	go new(memoryReleaser).run(ctx) // exits when ctx is done
-	if len(r.node.Config.Files) > 0 {
-		started := active.config
-		stop := o.reloadOnHangup(ctx, hangups, func(ctx context.Context) error {
-			return r.node.reload(ctx, r.App, fs, n, active, started)
-		})
-		defer stop()
-	}
 	return r.follow(ctx, n)
 }
 
@@ -311,6 +314,7 @@ type activeConfig struct {
 	level         *slog.LevelVar
 	env           strategy.Env
 	customization customization
+	checksums     map[strategy.Strategy]string // of the files that each strategy in sources has started with
 }
 
 // useSettings hands the values in the app section to the program.
@@ -333,7 +337,7 @@ func (f *NodeFlags) prepare(ctx context.Context, a *cli.App, fs *pflag.FlagSet) 
 	if cfg.Cookie, err = f.Cookie.Load(a); err != nil {
 		return cfg, nil, err
 	}
-	active.env = strategy.Env{Self: cfg.Name, EPMDPort: cfg.EPMDPort, Logger: cfg.Logger}
+	active.env = envOf(&cfg)
 	if active.sources, err = c.Sources(active.env, nil); err != nil {
 		return cfg, nil, &cli.UsageError{Err: err}
 	}
@@ -357,52 +361,6 @@ func originOfKey(c *config.Config, key string) config.Origin {
 		}
 	}
 	return config.Origin{}
-}
-
-// reload rereads the configuration and applies the changes that don't need a restart. The "started" argument is n's original
-// configuration.
-func (f *NodeFlags) reload(ctx context.Context, a *cli.App, fs *pflag.FlagSet, n *node.Node, active *activeConfig, started *config.Config) error {
-	log := active.env.Logger
-	var sources *config.Sources
-	next, err := f.Config.merge(ctx, a, fs)
-	if err == nil {
-		sources, err = active.reconfigure(n, next)
-	}
-	if err != nil {
-		log.ErrorContext(ctx, "configuration not reloaded", "error", err)
-		return err
-	}
-	changes := active.config.Changes(next)
-	active.config = next
-	active.sources = sources
-	active.level.Set(cli.LogLevel(next.LogLevel))
-	active.useSettings(a)
-	log.InfoContext(ctx, "configuration reloaded", "applied", fmt.Sprint(changes.Live))
-	if pending := started.Changes(next).Restart; len(pending) > 0 {
-		log.WarnContext(ctx, "changed settings need a restart", "keys", fmt.Sprint(pending))
-	}
-	return nil
-}
-
-// reconfigure checks next, and applies its discovery settings to n. It returns the strategies that n then uses.
-func (active *activeConfig) reconfigure(n *node.Node, next *config.Config) (*config.Sources, error) {
-	if next.Empty != "" {
-		return nil, fmt.Errorf("%s is empty", next.Empty)
-	}
-	sources, err := next.Sources(active.env, active.sources)
-	if err != nil {
-		return nil, err
-	}
-	if slices.Contains(active.config.Changes(next).Restart, "permissions") {
-		// Report typos now, not at the next restart.
-		if err := checkPermissions(n, next.Node.Permissions, next); err != nil {
-			return nil, err
-		}
-	}
-	cfg := next.Node
-	cfg.Topologies = sources.List()
-	active.customization.apply(&cfg)
-	return sources, n.Discovery().Reconfigure(cfg.Topologies, cfg.Prune, cfg.MinMembers)
 }
 
 // checkPermissions returns an error, with the position in the configuration, if a permission is misspelled.

@@ -119,6 +119,7 @@ func runProgram(t *testing.T, config string, p Program) *testProgram {
 		LookupEnv: func(name string) (string, bool) { v, ok := env[name]; return v, ok },
 		Strategies: []strategy.Kind{
 			{Name: "named", New: func(self string, _ *slog.Logger) strategy.Strategy { return &named{self} }},
+			{Name: "listed", New: func(self string, _ *slog.Logger) strategy.Strategy { return &listed{Self: self} }},
 			{Name: "function", Options: func() strategy.Options { return &functionOptions{} }},
 		},
 	}
