@@ -32,7 +32,7 @@ import (
 )
 
 func main() {
-	signal.Ignore(syscall.SIGPIPE) // so that a write to a closed pipe returns an error, and the command exits cleanly
+	program.SurviveClosedPipes()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // restore default signal handling, so that a second signal kills the process
 	a := &cli.App{
