@@ -49,11 +49,13 @@ func randomSignal(rnd *rand.Rand, from, to uint64, m any) *Signal {
 	return s
 }
 
-// Of two signals from one process, the later one only arrives first if they are replies to different callers.
+// Of two signals from one process, the later one only arrives first if they are replies to different callers. The result of
+// a function, which is a reply or an exit reason, also arrives after what the function has sent as any other process.
 func TestSignalsBetweenTwoProcessesStayInOrder(t *testing.T) {
 	type sent struct {
 		from, to uint64
 		isReply  bool
+		isResult bool
 	}
 	overtaken := 0
 	for seed := range uint64(30) {
@@ -68,7 +70,8 @@ func TestSignalsBetweenTwoProcessesStayInOrder(t *testing.T) {
 			}
 			from, to := 1+rnd.Uint64N(2), 1+rnd.Uint64N(3)
 			s := randomSignal(rnd, from, to, etf.Tuple{i, make([]byte, size)})
-			all = append(all, sent{from: from, to: to, isReply: s.Reply})
+			isExit := s.Kind == KindExit || s.Kind == KindDown
+			all = append(all, sent{from: from, to: to, isReply: s.Reply, isResult: s.Reply || isExit})
 			require.NoError(t, h.add(s))
 			if rnd.IntN(5) == 0 {
 				wire = h.oneWrite(wire)
@@ -83,7 +86,11 @@ func TestSignalsBetweenTwoProcessesStayInOrder(t *testing.T) {
 			i := s.Message.(etf.Tuple)[0].(int64)
 			arrived[i] = true
 			for j, earlier := range all[:i] {
-				if arrived[j] || earlier.from != all[i].from {
+				if arrived[j] {
+					continue
+				}
+				require.False(t, all[i].isResult && !earlier.isResult, "seed %d: the result %d overtook %d", seed, i, j)
+				if earlier.from != all[i].from {
 					continue
 				}
 				overtaken++
@@ -116,6 +123,7 @@ func TestLargeReplyBlocksOnlySignalsThatCannotOvertakeIt(t *testing.T) {
 	}{
 		{name: "another sender", signal: message(3, 2, 0)},
 		{name: "a reply to another caller", signal: replyTo(1, 3, 0)},
+		{name: "a reply from another sender", signal: replyTo(3, 2, 0)},
 		{name: "a reply to the same caller", signal: replyTo(1, 2, 0), want: blocks},
 		{name: "a message from the same sender", signal: message(1, 3, 0), want: blocks},
 		{name: "another large message", signal: message(3, 4, blob(600)), want: blocks},
@@ -125,6 +133,33 @@ func TestLargeReplyBlocksOnlySignalsThatCannotOvertakeIt(t *testing.T) {
 			require.ErrorIs(t, a.SendEncoded(ctx, tc.signal, func(int) {}), tc.want, tc.name)
 		})
 	}
+}
+
+// A reply counts as sent when Send returns, and a shutdown no longer waits for it then.
+func TestOnlyResultsWaitForLargeMessageOfAnotherSender(t *testing.T) {
+	bubble(t, Config{SendLimit: 1000, fragmentSize: 500, TickTime: -1}, func(a *served, peer net.Conn) {
+		limited, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		require.NoError(t, a.Send(limited, message(1, 2, blob(2*maxWrite))))
+		synctest.Wait()
+		require.NoError(t, a.Send(limited, message(3, 2, 0)))
+		require.ErrorIs(t, a.Send(limited, replyTo(4, 5, 0)), context.DeadlineExceeded)
+		discard(peer)
+		require.NoError(t, a.Send(ctx, replyTo(4, 5, 0)))
+	})
+}
+
+func TestResultDoesNotWaitForLaterMessages(t *testing.T) {
+	h := newHalf(t, Visible, Config{})
+	require.NoError(t, h.add(message(1, 2, blob(maxWrite))))
+	require.NoError(t, h.add(replyTo(3, 2, 0)))
+	require.NoError(t, h.add(message(4, 2, blob(4*maxWrite))))
+	got, err := h.receive(h.wire())
+	require.NoError(t, err)
+	require.Equal(t, pidA(1), got[0].From)
+	require.Equal(t, ToAlias, got[1].Target)
+	require.Empty(t, h.out.barriers)
+	require.Empty(t, h.out.laneOf)
 }
 
 func TestOvertakingSignalsRespectSendLimit(t *testing.T) {

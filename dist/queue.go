@@ -21,6 +21,9 @@ import (
 // Erlang only guarantees the order between two processes, but a name or an alias doesn't show which process it stands for.
 // Replies are the exception, because a call names its caller. So a small reply skips a lane that contains nothing but
 // replies to other callers.
+//
+// A function may send as any process, such as the node or a mailbox, before its result is sent as a reply or an exit reason.
+// So results overtake only other results. They wait in their lanes for all earlier signals that are not results.
 type queue struct {
 	headers      bool     // whether frames have a distribution header
 	atoms        atomsOut // the atom cache for the headers
@@ -33,8 +36,10 @@ type queue struct {
 	taken   int         // the part of writing that came from frames
 
 	lanes    []*lane // served round-robin
-	waiting  int     // bytes in all lanes
-	sequence uint64  // sequence ID of the last fragmented message
+	laneOf   map[gen.PID]*lane
+	barriers []*waiting // the messages in the lanes that are not results, oldest first; see forget
+	waiting  int        // bytes in all lanes
+	sequence uint64     // sequence ID of the last fragmented message
 
 	signals uint64 // number of signals added so far
 }
@@ -47,7 +52,8 @@ type lane struct {
 
 // waiting is a message in a lane.
 type waiting struct {
-	caller   gen.PID // see route
+	route    route
+	number   uint64 // value of queue.signals when the message was added
 	atoms    []headerRef
 	first    int      // minimum size of the first frame's data: the control tuple is never split
 	parts    [][]byte // the unwritten data
@@ -57,36 +63,33 @@ type waiting struct {
 
 // route contains what determines the order of a signal.
 type route struct {
-	from   gen.PID
-	caller gen.PID // the receiver of a reply; zero for other signals
+	from     gen.PID
+	caller   gen.PID // the receiver of a reply; zero for other signals
+	isResult bool    // the signal is a reply, or reports that a process has exited
 }
 
 func (s *Signal) route() route {
 	if s.Reply {
-		return route{from: s.From, caller: s.To}
+		return route{from: s.From, caller: s.To, isResult: true}
 	}
-	return route{from: s.From}
+	return route{from: s.From, isResult: s.Kind == KindDown || s.Kind == KindExit}
 }
 
 // mayOvertake reports whether a signal is certain to have another receiver than w, an earlier signal from its sender.
 func (r route) mayOvertake(w *waiting) bool {
-	areReplies := r.caller != gen.PID{} && w.caller != gen.PID{}
-	return areReplies && r.caller != w.caller
-}
-
-// laneOf returns the lane of a process, or nil if it has none.
-func (q *queue) laneOf(from gen.PID) *lane {
-	for _, l := range q.lanes {
-		if l.from == from {
-			return l
-		}
-	}
-	return nil
+	areReplies := r.caller != gen.PID{} && w.route.caller != gen.PID{}
+	return areReplies && r.caller != w.route.caller
 }
 
 // isClear reports whether a signal on route r may overtake everything in the lanes.
 func (q *queue) isClear(r route) bool {
-	l := q.laneOf(r.from)
+	if len(q.lanes) == 0 {
+		return true
+	}
+	if r.isResult && len(q.barriers) > 0 {
+		return false
+	}
+	l := q.laneOf[r.from]
 	if l == nil {
 		return true
 	}
@@ -123,14 +126,27 @@ func (q *queue) add(e *encoder) error {
 		q.frames = append(q.frames, e.buf...)
 		return nil
 	}
-	l := q.laneOf(e.route.from)
-	if l == nil {
-		l = &lane{from: e.route.from}
-		q.lanes = append(q.lanes, l)
-	}
-	l.messages = append(l.messages, e.detach(size))
-	q.waiting += size
+	q.addToLane(e.detach(size))
 	return nil
+}
+
+// addToLane queues w behind the other messages of its sender.
+func (q *queue) addToLane(w *waiting) {
+	if q.laneOf == nil {
+		q.laneOf = make(map[gen.PID]*lane)
+	}
+	l := q.laneOf[w.route.from]
+	if l == nil {
+		l = &lane{from: w.route.from}
+		q.lanes = append(q.lanes, l)
+		q.laneOf[l.from] = l
+	}
+	w.number = q.signals
+	l.messages = append(l.messages, w)
+	q.waiting += w.size
+	if !w.route.isResult {
+		q.barriers = append(q.barriers, w)
+	}
 }
 
 // addTick queues a tick, which is an empty frame.
@@ -138,7 +154,7 @@ func (q *queue) addTick() { q.frames = append(q.frames, make([]byte, lenBytes)..
 
 // detach returns the encoded signal as a message for a lane. The message takes ownership of e's buffer.
 func (e *encoder) detach(size int) *waiting {
-	w := &waiting{caller: e.route.caller, atoms: slices.Clone(e.header.refs), first: e.split, size: size}
+	w := &waiting{route: e.route, atoms: slices.Clone(e.header.refs), first: e.split, size: size}
 	if !e.large {
 		w.first = size // the message must not be split
 	}
@@ -194,18 +210,37 @@ func (q *queue) take() net.Buffers {
 	}
 	for q.writing-q.taken < maxWrite && len(q.lanes) > 0 {
 		l := q.lanes[0]
-		q.lanes = slices.Delete(q.lanes, 0, 1)
+		q.lanes = q.lanes[1:]
 		w := l.messages[0]
-		batch = q.takeFrame(batch, w)
+		if !q.isHeldBack(w) {
+			batch = q.takeFrame(batch, w)
+		}
 		if w.size == 0 {
 			l.messages = l.messages[1:]
+			q.forget(w)
 		}
 		if len(l.messages) > 0 {
 			q.lanes = append(q.lanes, l)
+		} else {
+			delete(q.laneOf, l.from)
 		}
 	}
 	q.batch = batch
 	return batch
+}
+
+// isHeldBack reports whether w is a result that must wait for an earlier signal. That is never so for the oldest message in
+// the lanes, so one of them can always proceed.
+func (q *queue) isHeldBack(w *waiting) bool {
+	return w.route.isResult && len(q.barriers) > 0 && q.barriers[0].number < w.number
+}
+
+// forget releases a message whose last frame has been taken. It stays in q.barriers until the older ones have been taken, too.
+func (q *queue) forget(w *waiting) {
+	w.parts = nil
+	for len(q.barriers) > 0 && q.barriers[0].size == 0 {
+		q.barriers = q.barriers[1:]
+	}
 }
 
 // release marks the batch that take returned as written.
@@ -259,5 +294,8 @@ func (q *queue) shrink() {
 	q.spare = reusable(q.spare)
 	if len(q.frames) == 0 {
 		q.frames = reusable(q.frames)
+	}
+	if len(q.lanes) == 0 {
+		q.lanes, q.laneOf, q.barriers = nil, nil, nil
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"ergo.services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
 	"gonode/internal/util/pace"
@@ -27,6 +28,32 @@ func dialSlowLinks(c *node.Config) {
 	c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 		nc, err := dial(ctx, address)
 		return slowLink{nc}, err
+	}
+}
+
+func TestResultArrivesAfterWhatFunctionHasSent(t *testing.T) {
+	for _, size := range []int{900 << 10, 8 << 20} { // below and above the send limit
+		synctest.Test(t, func(t *testing.T) {
+			a, b := nodetest.Start(t, dialSlowLinks), nodetest.Start(t)
+			require.NoError(t, a.Connect(t.Context(), b.Name()))
+			store, err := b.Mailbox("")
+			require.NoError(t, err)
+			put := func(ctx context.Context) error { return a.Send(ctx, store.PID(), make([]byte, size)) }
+			require.NoError(t, node.ServeMethods(a, "importer", node.Methods{"put": put}))
+			require.NoError(t, a.Export("importer", "put", put))
+			requireStored := func() {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+				defer cancel()
+				_, err := store.Receive(ctx)
+				require.NoError(t, err, "%d bytes", size)
+			}
+
+			importer := gen.ProcessID{Name: "importer", Node: gen.Atom(a.Name())}
+			require.NoError(t, b.Call(t.Context(), importer, gen.Atom("put"), nil))
+			requireStored()
+			require.NoError(t, b.RPC(t.Context(), a.Name(), "importer", "put", nil))
+			requireStored()
+		})
 	}
 }
 
