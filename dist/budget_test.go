@@ -5,6 +5,7 @@ import (
 	"net"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -62,6 +63,30 @@ func TestBudgetIsReleasedAsPeerReads(t *testing.T) {
 		discard(peer)
 		synctest.Wait()
 		require.Zero(t, budget.used.Load(), "the peer has read everything")
+	})
+}
+
+func TestLargeMessageCountsAgainstBudgetOnlyIfPeerHasStalled(t *testing.T) {
+	budget := &Budget{Limit: 4 * maxWrite}
+	bubble(t, Config{Budget: budget, TickTime: -1}, func(a *served, peer net.Conn) {
+		require.NoError(t, a.Send(ctx, replyTo(1, 2, blob(20*maxWrite))))
+		for range 4 {
+			time.Sleep(stallTime / 2)
+			require.NoError(t, a.Post(message(3, 4, 0)))
+			_, err := io.ReadFull(peer, make([]byte, 2*maxWrite))
+			require.NoError(t, err)
+		}
+		time.Sleep(stallTime)
+		require.ErrorIs(t, a.Post(message(3, 4, 0)), ErrOverload)
+	})
+	require.Zero(t, budget.used.Load())
+}
+
+func TestFurtherLargeMessagesCountAgainstBudget(t *testing.T) {
+	bubble(t, Config{Budget: &Budget{Limit: 4 * maxWrite}, TickTime: -1}, func(a *served, _ net.Conn) {
+		require.NoError(t, a.Post(replyTo(1, 2, blob(10*maxWrite))))
+		require.NoError(t, a.Post(replyTo(3, 4, blob(10*maxWrite))))
+		require.ErrorIs(t, a.Post(message(5, 6, 0)), ErrOverload)
 	})
 }
 

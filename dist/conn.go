@@ -52,7 +52,7 @@ type Conn struct {
 	limit         time.Time     // deadline for reading after shutdown has begun
 	out           queue         // outgoing messages
 	room          chan struct{} // closed to wake blocked Send calls; nil if none is waiting
-	blocked       int           // number of Send calls that wait with an encoded signal
+	blocked       int           // number of Send calls that may have to wait with an encoded signal; see maxBlocked
 	overtaken     bool          // since the queue became full, Send has queued a signal without waiting; see Flush
 	excess        int           // queued bytes counted against Config.Budget
 	writing       bool          // whether a goroutine, called the writer, is draining the queue; see write.go
@@ -125,11 +125,25 @@ func (c *Conn) tickNow() {
 func (c *Conn) Send(ctx context.Context, s *Signal) error {
 	c.mu.Lock()
 	err := c.await(ctx, func() bool { return c.mayEncode(s.route()) })
+	if err == nil && c.full() {
+		c.blocked++ // before encoding, which takes long enough for many other senders to get here
+		defer c.unblock()
+	}
 	c.mu.Unlock()
 	if err != nil {
 		return err
 	}
 	return c.send(s, waiter{ctx: ctx})
+}
+
+// unblock lets another Send call encode its signal while the queue is full.
+func (c *Conn) unblock() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.blocked == maxBlocked {
+		c.makeRoom()
+	}
+	c.blocked--
 }
 
 // SendEncoded is like Send, but encodes s before waiting for room in the queue. If it has to wait, it first calls the
@@ -158,7 +172,7 @@ func (c *Conn) hasRoomFor(e *encoder) bool {
 	return c.hasRoomForFrames() && c.out.skipsLanes(e)
 }
 
-// maxBlocked is the number of Send calls that may wait with an encoded signal, before further ones wait without encoding.
+// maxBlocked is the number of Send calls that may encode a signal while the queue is full. Further ones wait without encoding.
 const maxBlocked = 4
 
 // mayEncode reports whether there may be room for a signal whose size isn't known yet. The caller holds mu.
@@ -221,7 +235,7 @@ func (c *Conn) await(ctx context.Context, hasRoom func() bool) error {
 // Post is like Send but does not block. Use it in the handler of Serve, which must keep reading. The connection is
 // closed with ErrOverload if the queue exceeds what Config.Budget allows, or if it exceeds 64 MiB and the peer has
 // stalled, meaning that it has not read the next 512 KiB within ten seconds. Without a Budget, the limit is 64 MiB
-// whether or not the peer is reading.
+// whether or not the peer is reading. The largest fragmented message counts against the Budget only if the peer has stalled.
 func (c *Conn) Post(s *Signal) error {
 	if err := c.checkBacklog(); err != nil {
 		c.Abort(err)
@@ -237,7 +251,7 @@ func (c *Conn) checkBacklog() error {
 		return nil
 	}
 	pending := c.out.pending()
-	fitsBudget := c.count(pending)
+	fitsBudget := c.count(c.backlog())
 	if fitsBudget && c.mayQueue(pending) {
 		return nil
 	}
@@ -250,8 +264,20 @@ func (c *Conn) mayQueue(pending int) bool {
 	if pending <= c.cfg.postLimit {
 		return true
 	}
-	return c.cfg.Budget != nil && time.Since(c.progress) < stallTime
+	return c.cfg.Budget != nil && !c.hasStalled()
 }
+
+// backlog returns the number of queued bytes that count against Config.Budget. Send accepts a message of any size, so one large
+// message doesn't show that the peer is too slow, as long as the peer keeps reading. The caller holds mu.
+func (c *Conn) backlog() int {
+	if c.out.largest == nil || c.hasStalled() {
+		return c.out.pending()
+	}
+	return c.out.pending() - c.out.largest.size
+}
+
+// hasStalled reports whether the peer has stopped reading from a full queue. The caller holds mu.
+func (c *Conn) hasStalled() bool { return time.Since(c.progress) >= stallTime }
 
 // stallTime is how long a peer may take to read one write (up to maxWrite bytes) before it is considered stalled.
 const stallTime = 10 * time.Second

@@ -205,6 +205,36 @@ func TestFewBlockedSendersHoldACopy(t *testing.T) {
 	})
 }
 
+// gated is a value whose encoding doesn't finish until the channel open is closed.
+type gated struct {
+	began chan struct{}
+	open  chan struct{}
+}
+
+func (g gated) MarshalETF() (any, error) {
+	g.began <- struct{}{}
+	<-g.open
+	return 0, nil
+}
+
+func TestFewSendersEncodeAtOnceWhileQueueIsFull(t *testing.T) {
+	behindLargeReply(t, func(ctx context.Context, a *served, _ net.Conn) {
+		const senders = 3 * maxBlocked
+		value := gated{began: make(chan struct{}, senders), open: make(chan struct{})}
+		sent := make(chan error, senders)
+		for i := range uint64(senders) {
+			go func() { sent <- a.Send(ctx, message(10+i, 2, value)) }() // exits before the test returns
+		}
+		synctest.Wait()
+		encoding := len(value.began)
+		close(value.open)
+		for range senders {
+			require.NoError(t, <-sent, "small signals don't wait for the peer")
+		}
+		require.Equal(t, maxBlocked, encoding)
+	})
+}
+
 func TestSmallMessagesDoNotStarveALargeOne(t *testing.T) {
 	h := newHalf(t, Visible, Config{})
 	require.NoError(t, h.add(message(1, 2, blob(2*maxWrite))))

@@ -38,6 +38,7 @@ type queue struct {
 	lanes    []*lane // served round-robin
 	laneOf   map[gen.PID]*lane
 	barriers []*waiting // the messages in the lanes that are not results, oldest first; see forget
+	largest  *waiting   // the message with the most unwritten data when it was added; nil once it has been taken
 	waiting  int        // bytes in all lanes
 	sequence uint64     // sequence ID of the last fragmented message
 
@@ -147,6 +148,9 @@ func (q *queue) addToLane(w *waiting) {
 	if !w.route.isResult {
 		q.barriers = append(q.barriers, w)
 	}
+	if q.largest == nil || w.size > q.largest.size {
+		q.largest = w
+	}
 }
 
 // addTick queues a tick, which is an empty frame.
@@ -238,6 +242,9 @@ func (q *queue) isHeldBack(w *waiting) bool {
 // forget releases a message whose last frame has been taken. It stays in q.barriers until the older ones have been taken, too.
 func (q *queue) forget(w *waiting) {
 	w.parts = nil
+	if q.largest == w {
+		q.largest = nil
+	}
 	for len(q.barriers) > 0 && q.barriers[0].size == 0 {
 		q.barriers = q.barriers[1:]
 	}

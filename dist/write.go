@@ -82,13 +82,10 @@ func (c *Conn) addToQueue(e *encoder, w waiter) error {
 
 // awaitRoomFor waits until the signal in e can be queued. The caller holds mu, which is released while waiting.
 func (c *Conn) awaitRoomFor(e *encoder, w waiter) error {
-	if w.begin != nil { // the sender accounts for the memory itself
+	if w.begin != nil {
 		c.mu.Unlock()
 		w.begin(e.size())
 		c.mu.Lock()
-	} else {
-		c.blocked++
-		defer func() { c.blocked-- }()
 	}
 	return c.await(w.ctx, func() bool { return c.hasRoomFor(e) })
 }
@@ -169,8 +166,8 @@ func (c *Conn) finish() bool {
 	c.out.release()
 	c.progress = time.Now()
 	pending := c.out.pending()
-	if pending-c.cfg.SendLimit < c.excess { // the backlog has shrunk, so refund the budget; checkBacklog charges it
-		c.count(pending)
+	if backlog := c.backlog(); backlog-c.cfg.SendLimit < c.excess { // refund the budget; checkBacklog charges it
+		c.count(backlog)
 	}
 	if !c.full() {
 		c.overtaken = false
