@@ -25,8 +25,8 @@ type Config struct {
 	MaxFrame int
 
 	// TickTime is how long the peer may be silent, like OTP's net_ticktime. The default is 60 seconds, and both nodes
-	// should use about the same value. The connection is closed once no data has been received for between 7/8 of
-	// TickTime and the full TickTime. A tick is sent in each quarter of TickTime in which no other data was sent. If
+	// should use about the same value. The connection is closed once no data has been received for TickTime, or up
+	// to an eighth longer. A tick is sent in each quarter of TickTime in which no other data was sent. If
 	// negative, no ticks are sent, and the peer may be silent indefinitely.
 	TickTime time.Duration
 

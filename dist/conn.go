@@ -94,8 +94,8 @@ func NewConn(nc net.Conn, r Result, cfg Config) *Conn {
 func (c *Conn) OnWrite(f func(n int, large bool)) { c.onWrite = f }
 
 // SetTickTime replaces Config.TickTime. Use it when the peer's net_ticktime becomes known only after connecting. If
-// the value changes, an idle connection sends a tick immediately. SetTickTime does nothing if d is not positive or
-// ticks are disabled.
+// the value changes, a tick is sent immediately. A longer tick time doesn't make ticks rarer than Config.TickTime does.
+// SetTickTime does nothing if d is not positive or ticks are disabled.
 func (c *Conn) SetTickTime(d time.Duration) {
 	if d <= 0 || c.cfg.TickTime == 0 {
 		return
@@ -108,7 +108,7 @@ func (c *Conn) SetTickTime(d time.Duration) {
 	c.armRead()
 }
 
-// tickNow makes the write loop restart its timer with the current interval, and send a tick now if the connection is idle.
+// tickNow makes the write loop restart its timer with the current interval, and send a tick now.
 func (c *Conn) tickNow() {
 	select {
 	case c.ticking <- struct{}{}:

@@ -116,13 +116,13 @@ func TestSilentPeerCausesTickTimeout(t *testing.T) {
 			err := <-a.ended
 			took := time.Since(start)
 			require.Equal(t, ReasonTickTimeout, Reason(err))
-			require.GreaterOrEqual(t, took, 7*time.Second)
-			require.LessOrEqual(t, took, 8*time.Second+ticking)
+			require.GreaterOrEqual(t, took, 8*time.Second+ticking)
+			require.LessOrEqual(t, took, 9*time.Second)
 			require.GreaterOrEqual(t, <-n/4, int64(3))
 			require.Equal(t, err, a.Err())
-			require.Equal(t, 4, strings.Count(log.String(), "no data or ticks received"))
+			require.Equal(t, 5, strings.Count(log.String(), "no data or ticks received"))
 			require.Contains(t, log.String(), "for=3s")
-			require.Contains(t, log.String(), "for=6s")
+			require.Contains(t, log.String(), "for=7s")
 		})
 	}
 }

@@ -32,7 +32,7 @@
 //
 // Ticks are frames of length 0, and the guide does not mention them. An Erlang node sends a tick if it has sent nothing
 // else for a quarter of net_ticktime, which is 15 seconds by default. It closes the connection if it receives nothing for
-// 45 to 75 seconds. Do the same, and do not reply to ticks. Nodes do not exchange their net_ticktime, so if a peer sends
+// 60 to 75 seconds. Do the same, and do not reply to ticks. Nodes do not exchange their net_ticktime, so if a peer sends
 // ticks more often than you do, increase your rate to match.
 //
 // Flow control is not part of the protocol, so a node cannot ask its peer to pause. If your node stops reading, the Erlang

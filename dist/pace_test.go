@@ -32,3 +32,54 @@ func TestAdaptsToPeerWithShorterTickTime(t *testing.T) {
 		<-a.ended
 	})
 }
+
+// An Erlang node ticks four times in its tick time, and closes a connection that is silent for all of it.
+func TestPeerWithShorterTickTimeIsNeverKeptWaiting(t *testing.T) {
+	for _, tc := range []struct {
+		name     string
+		tickTime time.Duration
+		isBusy   bool // the peer sends data between its ticks, as it does to a silent hidden node
+	}{
+		{name: "4 s", tickTime: 4 * time.Second},
+		{name: "10 s", tickTime: 10 * time.Second},
+		{name: "20 s", tickTime: 20 * time.Second},
+		{name: "30 s", tickTime: 30 * time.Second},
+		{name: "10 s and busy", tickTime: 10 * time.Second, isBusy: true},
+	} {
+		bubble(t, Config{TickTime: time.Minute}, func(a *served, peer net.Conn) {
+			discard(peer)
+			h := newHalf(t, Visible, Config{})
+			var written uint64
+			silent := 0
+			for i := range 100 {
+				time.Sleep(time.Millisecond)
+				if i%7 == 0 {
+					require.NoError(t, a.Send(ctx, message(1, 2, 0)))
+				}
+				time.Sleep(tc.tickTime/4 - time.Millisecond)
+				synctest.Wait()
+				silent++
+				if now := a.Stats().BytesOut; now > written {
+					written, silent = now, 0
+				}
+				require.Less(t, silent, 3, "%s: interval %d", tc.name, i)
+				if tc.isBusy {
+					require.NoError(t, h.add(message(1, 2, 0)))
+				}
+				h.out.addTick()
+				_, err := peer.Write(h.wire())
+				require.NoError(t, err)
+			}
+		})
+	}
+}
+
+func TestLongerTickTimeDoesNotMakeTicksRarer(t *testing.T) {
+	bubble(t, Config{TickTime: time.Minute}, func(a *served, peer net.Conn) {
+		discard(peer)
+		a.SetTickTime(5 * time.Minute)
+		time.Sleep(4*time.Minute + time.Second)
+		require.NoError(t, a.Err())
+		require.EqualValues(t, 1+16, a.Stats().TicksOut)
+	})
+}

@@ -14,8 +14,8 @@ import (
 const tickChecks = 4
 
 // silenceChecks is how many times per tick time the receive loop checks for new data from the peer. The connection is closed
-// when silenceChecks-1 checks in a row find none, that is, after 7/8 to 8/8 of the tick time without data. OTP's timeout
-// varies between 3/4 and 5/4 of the tick time, so ours is within that range even if a check runs late.
+// when that many checks in a row find none, that is, after 8/8 to 9/8 of the tick time without data. OTP also waits for at
+// least the full tick time, and for up to 5/4 of it.
 const silenceChecks = 8
 
 // Serve receives signals and passes them to handle, in order and on the caller's goroutine, until the connection is
@@ -66,7 +66,8 @@ func (c *Conn) Serve(handle func(*Signal) error) error {
 
 // reader is the state of the receive loop.
 type reader struct {
-	ticked time.Time // when the last tick arrived; zero if other data has arrived since
+	ticked time.Time // when the last tick arrived
+	busy   bool      // other data has arrived since
 	handle func(*Signal) error
 	frames *frameBuffer
 	in     *inbox
@@ -120,7 +121,7 @@ func (c *Conn) handleFrames(r *reader) (handled int, err error) {
 			c.keepPace(r)
 			continue
 		}
-		r.ticked = time.Time{}
+		r.busy = true
 		if c.phase() >= phaseClosing {
 			continue
 		}
@@ -149,13 +150,17 @@ const minPace = 250 * time.Millisecond
 // keepPace is called when a tick arrives. It limits this node's tick interval to twice the interval between the peer's
 // ticks. Without this, a peer whose net_ticktime is shorter than ours would time out and close the connection.
 func (c *Conn) keepPace(r *reader) {
-	last := r.ticked
-	r.ticked = time.Now()
+	last, wasBusy := r.ticked, r.busy
+	r.ticked, r.busy = time.Now(), false
 	if last.IsZero() || c.cfg.TickTime <= 0 {
 		return
 	}
 	before := c.tickInterval()
-	c.pace.Store(int64(max(2*r.ticked.Sub(last), minPace)))
+	pace := max(2*r.ticked.Sub(last), minPace)
+	if wasBusy && pace >= before {
+		return // the peer may have sent that data instead of ticks, so its interval may be shorter than it seems
+	}
+	c.pace.Store(int64(pace))
 	if now := c.tickInterval(); now < before*3/4 || now > before*4/3 {
 		c.tickNow()
 	}
@@ -163,11 +168,23 @@ func (c *Conn) keepPace(r *reader) {
 
 // tickInterval returns how often to send ticks.
 func (c *Conn) tickInterval() time.Duration {
-	own := time.Duration(c.tickTime.Load()) / tickChecks
+	own := c.ownTickInterval()
 	if pace := time.Duration(c.pace.Load()); pace > 0 && pace < own {
 		return pace
 	}
 	return own
+}
+
+// ownTickInterval returns how often to send ticks regardless of the peer's.
+func (c *Conn) ownTickInterval() time.Duration {
+	return min(time.Duration(c.tickTime.Load()), c.cfg.TickTime) / tickChecks
+}
+
+// maySkipTick reports whether a signal can replace the next tick. The connection may then be silent for two tick intervals,
+// which must be well below the peer's tick time. That time is twice the pace.
+func (c *Conn) maySkipTick() bool {
+	pace := time.Duration(c.pace.Load())
+	return pace == 0 || pace >= c.ownTickInterval()*3/2
 }
 
 // fill waits for more data. Each time the read deadline expires, it checks whether the peer has been silent for too long.
@@ -247,7 +264,7 @@ func (c *Conn) checkSilence(r *reader) error {
 	}
 	r.silent++
 	tickTime := time.Duration(c.tickTime.Load())
-	if r.silent >= silenceChecks-1 {
+	if r.silent >= silenceChecks {
 		err := fmt.Errorf("tick timeout: nothing received for %v: the peer or the network is unresponsive, "+
 			"or the peer has a longer net_ticktime", tickTime)
 		return &ConnError{Reason: ReasonTickTimeout, Err: err}

@@ -195,10 +195,12 @@ func (c *Conn) writeLoop() {
 			going = c.flush(ReasonConnectionClosed)
 		case <-c.ticking:
 			ticker.Reset(interval())
-			going = c.tick(false)
+			going = c.tick(true)
 		case <-ticker.C:
 			now := c.bytesIn.Load()
-			going = c.tick(now == heard)
+			// Like OTP, always send a tick to a silent hidden peer, because old C nodes send ticks only in reply to ticks.
+			mayAwaitTick := now == heard && !c.dialect.Flags.Has(FlagPublished)
+			going = c.tick(mayAwaitTick || !c.maySkipTick())
 			heard = now
 		case <-c.done:
 			return
@@ -255,16 +257,14 @@ func (c *Conn) nextBatch() (p phase, ok bool) {
 	return p, ok
 }
 
-// tick sends a tick if no signal has been sent during the last tick interval. Like OTP, it also sends one if a hidden
-// peer was silent during that interval, because old C nodes send ticks only in reply to ticks. It returns false if the
+// tick sends a tick if always is set, or if no signal has been sent during the last tick interval. It returns false if the
 // connection is no longer open afterwards.
-func (c *Conn) tick(silent bool) bool {
+func (c *Conn) tick(always bool) bool {
 	c.mu.Lock()
 	idle := c.out.signals == c.signalsAtTick
 	c.signalsAtTick = c.out.signals
 	c.out.shrink()
-	mayAwaitTick := silent && !c.dialect.Flags.Has(FlagPublished)
-	isDue := idle || mayAwaitTick
+	isDue := idle || always
 	if isDue && c.phase() == phaseOpen {
 		c.out.addTick()
 		c.ticksOut.Add(1)
