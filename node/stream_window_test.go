@@ -54,6 +54,27 @@ func TestWindowGrowsOnlyWhileConsumerKeepsUp(t *testing.T) {
 	})
 }
 
+// To a download that begins on a full link, the queue of the others looks like a longer delay.
+func TestDownloadsShareTheRoundTripOfTheirConnection(t *testing.T) {
+	for _, request := range []string{`:reader`, `:iterator`} {
+		synctest.Test(t, func(t *testing.T) {
+			n, elixir := nodetest.Pair(t)
+			distantFiles(t, n, elixir)
+			first := openFile(elixir, request)
+			elixir.Call(first, `{:next, :infinity}`).Store(etf.OK(nil))
+			elixir.Delay(100 * time.Millisecond)
+			second := openFile(elixir, `:reader`)
+			require.Equal(t, 64, lastBatch(elixir, second, func() {}), request)
+
+			// Without other downloads, the delay can only be distance.
+			for _, stream := range []gen.PID{first, second} {
+				require.NoError(t, elixir.Node.Exit(gen.PID{}, stream, gen.Atom("shutdown")))
+			}
+			require.Equal(t, 1024, lastBatch(elixir, openFile(elixir, `:reader`), func() {}), request)
+		})
+	}
+}
+
 func TestLargeWindowsShareAnAllowance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, elixir := smallNode(t)

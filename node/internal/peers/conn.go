@@ -38,6 +38,8 @@ type Conn struct {
 	Ours   Dependents // calls and monitors from local processes to the peer
 	Theirs Dependents // calls, links and monitors from the peer's processes to this node
 
+	RoundTrip RoundTrip // measured by the downloads that the peer is reading
+
 	isSelf  bool                      // this is the node's connection to itself
 	wire    atomic.Pointer[dist.Conn] // the underlying connection; nil until the handshake has succeeded
 	isOpen  atomic.Bool               // the queued signals have been sent, so new signals bypass the queue

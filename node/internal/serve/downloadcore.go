@@ -31,7 +31,8 @@ type downloadCore struct {
 	limit      int    // maximum number of unread items, taken from the latest request
 	incomplete error  // the error that the reader gets instead of eof; nil once the iterator has run to completion
 
-	ahead *readAhead // nil for an iterator, which ServeMethods promises to keep within maxWindow
+	ahead    readAhead
+	isReader bool // false for an iterator, which helps to measure the round trip, but must stay within maxWindow
 }
 
 var errIncomplete = errors.New("the iterator did not finish")
@@ -124,8 +125,8 @@ func (d *downloadCore) parse(in *process.Inbound) (request, error) {
 
 func (d *downloadCore) onRequest(r request) {
 	d.limit = r.limit
-	if d.ahead != nil && r.acceptsLargeBatches() {
-		window := d.ahead.resize(maxWindow+d.lease.extension, d.lease.unread, time.Now())
+	window := d.ahead.resize(r.Conn, maxWindow+d.lease.extension, d.lease.unread)
+	if d.isReader && r.acceptsLargeBatches() {
 		d.lease.extend(window - maxWindow)
 	}
 	if d.lease.unread < d.window || d.window >= maxWindow {
@@ -141,16 +142,18 @@ func (d *downloadCore) answer(r request) bool {
 		return false
 	}
 	d.batch.post(r)
-	if d.ahead != nil {
-		d.ahead.replied = time.Now()
-	}
+	d.ahead.replied = time.Now()
 	d.lease.setUnread(d.batch.size())
 	return true
 }
 
 func (d *downloadCore) receive(process.Message) bool { return false }
 func (d *downloadCore) undelivered() bool            { return d.batch.len() > 0 }
-func (d *downloadCore) discard()                     { d.batch = nil }
+
+func (d *downloadCore) discard() {
+	d.batch = nil
+	d.ahead.leave()
+}
 
 // batch holds items until a reader requests them. Items are encoded immediately, because an iterator may reuse their
 // memory.
