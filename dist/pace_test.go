@@ -83,3 +83,26 @@ func TestLongerTickTimeDoesNotMakeTicksRarer(t *testing.T) {
 		require.EqualValues(t, 1+16, a.Stats().TicksOut)
 	})
 }
+
+// Each end adapts to the other's ticks, which must not keep both ticking fast.
+func TestTwoConnectionsSettleAfterBurstOfTicks(t *testing.T) {
+	for _, tickTime := range []time.Duration{8 * time.Second, time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			na, nb := net.Pipe()
+			ra, rb := helloPair(Visible)
+			a, b := serve(na, ra, Config{TickTime: time.Minute}), serve(nb, rb, Config{TickTime: tickTime})
+			for range 2 {
+				b.tickNow()
+				synctest.Wait()
+			}
+			time.Sleep(5 * time.Minute)
+			before := a.Stats().TicksOut + b.Stats().TicksOut
+			time.Sleep(10 * tickTime)
+			ticks := a.Stats().TicksOut + b.Stats().TicksOut - before
+			a.Close(nil)
+			require.ErrorIs(t, <-a.ended, ErrDisconnect)
+			<-b.ended
+			require.LessOrEqual(t, ticks, uint64(2*10*tickChecks+2))
+		})
+	}
+}

@@ -161,7 +161,8 @@ func (c *Conn) keepPace(r *reader) {
 		return // the peer may have sent that data instead of ticks, so its interval may be shorter than it seems
 	}
 	c.pace.Store(int64(pace))
-	if now := c.tickInterval(); now < before*3/4 || now > before*4/3 {
+	// A longer interval can wait for the next tick. An extra tick would make a Go peer speed up, and so on forever.
+	if c.tickInterval() < before*3/4 {
 		c.tickNow()
 	}
 }

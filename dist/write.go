@@ -197,6 +197,7 @@ func (c *Conn) writeLoop() {
 			ticker.Reset(interval())
 			going = c.tick(true)
 		case <-ticker.C:
+			ticker.Reset(interval()) // see keepPace
 			now := c.bytesIn.Load()
 			// Like OTP, always send a tick to a silent hidden peer, because old C nodes send ticks only in reply to ticks.
 			mayAwaitTick := now == heard && !c.dialect.Flags.Has(FlagPublished)
