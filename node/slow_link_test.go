@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"context"
+	"log/slog"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -10,9 +11,9 @@ import (
 	"ergo.services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
+	"gonode/epmd"
 	"gonode/internal/util/pace"
 	"gonode/node"
-	"gonode/node/nodetest"
 )
 
 // slowLink writes one megabyte a second. It is only used with synctest's clock.
@@ -23,19 +24,61 @@ func (l slowLink) Write(b []byte) (int, error) {
 	return l.Conn.Write(b)
 }
 
-func dialSlowLinks(c *node.Config) {
-	dial := c.Dial
-	c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-		nc, err := dial(ctx, address)
-		return slowLink{nc}, err
+func newSlowLink(nc net.Conn) net.Conn { return slowLink{nc} }
+
+// pipeListener accepts the connections that are sent to its channel.
+type pipeListener struct {
+	conns  chan net.Conn
+	closed context.Context
+	close  context.CancelFunc
+}
+
+func (l pipeListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1} }
+func (l pipeListener) Close() error   { l.close(); return nil }
+
+func (l pipeListener) Accept() (net.Conn, error) {
+	select {
+	case nc := <-l.conns:
+		return nc, nil
+	case <-l.closed.Done():
+		return nil, net.ErrClosed
 	}
+}
+
+// linkedPair starts two nodes, and connects a to b over a pipe, whose end at a is wrapped by link. Package nodetest can't do
+// that, because it replaces Config.Dial. The change functions are applied to both nodes.
+func linkedPair(t *testing.T, link func(net.Conn) net.Conn, change ...func(*node.Config)) (a, b *node.Node) {
+	toB := make(chan net.Conn, 1)
+	start := func(name string, conns chan net.Conn) *node.Node {
+		listener := pipeListener{conns: conns}
+		listener.closed, listener.close = context.WithCancel(context.Background())
+		cfg := node.Config{
+			Name: name, Cookie: "link", EPMD: epmd.None, Listener: listener, Logger: slog.New(slog.DiscardHandler),
+			Resolve: func(context.Context, string) (string, error) { return listener.Addr().String(), nil },
+			Dial: func(context.Context, string) (net.Conn, error) {
+				near, far := net.Pipe()
+				toB <- far
+				return link(near), nil
+			},
+		}
+		for _, f := range change {
+			f(&cfg)
+		}
+		n, err := node.Start(t.Context(), cfg)
+		require.NoError(t, err)
+		t.Cleanup(func() { require.NoError(t, n.Shutdown(context.Background())) })
+		return n
+	}
+	b = start("b@127.0.0.1", toB)
+	a = start("a@127.0.0.1", nil)
+	require.NoError(t, a.Connect(t.Context(), b.Name()))
+	return a, b
 }
 
 func TestResultArrivesAfterWhatFunctionHasSent(t *testing.T) {
 	for _, size := range []int{900 << 10, 8 << 20} { // below and above the send limit
 		synctest.Test(t, func(t *testing.T) {
-			a, b := nodetest.Start(t, dialSlowLinks), nodetest.Start(t)
-			require.NoError(t, a.Connect(t.Context(), b.Name()))
+			a, b := linkedPair(t, newSlowLink)
 			store, err := b.Mailbox("")
 			require.NoError(t, err)
 			put := func(ctx context.Context) error { return a.Send(ctx, store.PID(), make([]byte, size)) }
@@ -61,7 +104,7 @@ func TestLargeMessageThatCallHasOvertakenIsNotLost(t *testing.T) {
 	for _, end := range []string{"Shutdown", "Disconnect"} {
 		t.Run(end, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				a, b := nodetest.Start(t, dialSlowLinks), nodetest.Start(t)
+				a, b := linkedPair(t, newSlowLink)
 				from, err := a.Mailbox("")
 				require.NoError(t, err)
 				to, err := b.Mailbox("")
@@ -69,7 +112,6 @@ func TestLargeMessageThatCallHasOvertakenIsNotLost(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
 
-				require.NoError(t, a.Connect(ctx, b.Name()))
 				require.NoError(t, from.Send(ctx, to.PID(), make([]byte, 12<<20)))
 				_, err = a.Ping(ctx, b.Name())
 				require.NoError(t, err)
