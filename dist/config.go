@@ -26,8 +26,8 @@ type Config struct {
 
 	// TickTime is how long the peer may be silent, like OTP's net_ticktime. The default is 60 seconds, and both nodes
 	// should use about the same value. The connection is closed once no data has been received for TickTime, or up
-	// to an eighth longer. A tick is sent in each quarter of TickTime in which no other data was sent. If
-	// negative, no ticks are sent, and the peer may be silent indefinitely.
+	// to an eighth longer. A tick is sent in each quarter of TickTime in which no other data was sent. If negative, no
+	// ticks are sent, and the peer may be silent indefinitely.
 	TickTime time.Duration
 
 	// Budget limits the memory of all connections that share it. If nil, only the limits of this connection apply.
