@@ -27,3 +27,34 @@ func TestRulesForgetNodesThatAreGone(t *testing.T) {
 	require.Empty(t, r.groupPairs)
 	require.Zero(t, r.probesInFlight)
 }
+
+// Two requests can be about the same pair. Once the first has returned, the nodes may be removed before the second does.
+func TestRulesAcceptResultForRemovedNodes(t *testing.T) {
+	for _, kind := range []Kind{Probe, Connect} {
+		now := time.Now()
+		rules := New(func() float64 { return 0 })
+		orders := Orders{now: now}
+		a, b := rules.get("a"), rules.get("b")
+		rules.ask(&orders, Request{Kind: Identify, groups: &groupPair{}}, a, b)
+		rules.ask(&orders, Request{Kind: kind, Patient: true}, a, b)
+		rules.Update(nil, now)
+		for _, q := range orders.Requests {
+			rules.Done(q, Answer{Reached: q.To}, nil, now)
+			rules.Tick(now)
+			require.Empty(t, rules.nodes)
+		}
+		require.Zero(t, rules.probesInFlight)
+	}
+}
+
+// The tick that gives up on a connection also removes its node, because no other tick may follow.
+func TestRulesRemoveNodeOnceItsJoinExpires(t *testing.T) {
+	now := time.Now()
+	rules := New(func() float64 { return 0 })
+	var orders Orders
+	rules.connect(&orders, rules.get("a"), []*node{rules.get("job")})
+	rules.Update([]Member{{Name: "a"}}, now)
+	rules.Done(orders.Requests[0], Answer{Reached: []string{"job"}}, nil, now)
+	rules.Tick(rules.Tick(now).Wake)
+	require.NotContains(t, rules.nodes, "job")
+}

@@ -109,6 +109,20 @@ func (rules *Rules) forgetGroupPairs(now time.Time) {
 	}
 }
 
+// removeFromGroupPairs deletes every reference to n from the group pairs.
+func (rules *Rules) removeFromGroupPairs(n *node) {
+	for key, x := range rules.groupPairs {
+		x.harmless.Remove(n.id)
+		x.same.Remove(n.id)
+		if x.conflict.involves(n) {
+			x.conflict = nameConflict{}
+		}
+		if slices.Contains(x.groups[:], n) {
+			delete(rules.groupPairs, key)
+		}
+	}
+}
+
 // split puts x in state pairSplit, which assumes that no node in g can connect to a node in h.
 func (rules *Rules) split(x *groupPair, g, h *group, now time.Time) {
 	if x.state == pairReached {

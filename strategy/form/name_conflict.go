@@ -23,6 +23,10 @@ type identity struct {
 	known bool
 }
 
+func (d *nameConflict) involves(n *node) bool {
+	return d.node == n || d.sides[0].asked == n || d.sides[1].asked == n
+}
+
 // identified records the identity that a queried node returned.
 func (d *nameConflict) identified(asked *node, id int64) {
 	for i := range d.sides {

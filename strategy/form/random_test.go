@@ -1,6 +1,8 @@
 package form
 
 import (
+	"cmp"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -73,11 +75,14 @@ type scenario struct {
 	minPause time.Duration // the shortest time between two faults
 }
 
+var seedsFlag = flag.Uint64("seeds", 0, "the number of seeds for each simulation")
+
 func forEachSeed(t *testing.T, test func(*testing.T, *scenario)) {
 	seeds := uint64(30)
 	if testenv.Asked("long") {
 		seeds = 200
 	}
+	seeds = cmp.Or(*seedsFlag, seeds)
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()

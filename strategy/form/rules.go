@@ -211,6 +211,7 @@ func (rules *Rules) remove(n *node) {
 	for id := range n.failed.All() {
 		rules.forgetFailure(n, rules.ids[id])
 	}
+	rules.removeFromGroupPairs(n)
 }
 
 // Done records the result of a request returned by Tick.
@@ -227,10 +228,15 @@ func (rules *Rules) Done(q Request, a Answer, err error, now time.Time) {
 	}
 	if q.Kind == Probe {
 		rules.adapt(now.Sub(q.at), len(q.To))
+		rules.probesInFlight -= len(q.To)
+	}
+	// A node may have been removed in the meantime. Reach doesn't mark nodes as busy, and if two requests are about the same
+	// pair, the first result clears the mark.
+	if from == nil {
+		return
 	}
 	for _, name := range q.To {
-		// A node may have been removed during Reach, which doesn't mark nodes as busy.
-		if to := rules.nodes[name]; from != nil && to != nil {
+		if to := rules.nodes[name]; to != nil {
 			rules.pairDone(q, to, a, err, now)
 		}
 	}
@@ -247,9 +253,6 @@ func (rules *Rules) pairDone(q Request, to *node, a Answer, err error, now time.
 	from := rules.nodes[q.From]
 	if q.Kind != Reach {
 		rules.clearBusy(from, to)
-	}
-	if q.Kind == Probe {
-		rules.probesInFlight--
 	}
 	switch {
 	case q.Kind == Connect:
@@ -402,8 +405,8 @@ func (rules *Rules) ask(o *Orders, q Request, from *node, to ...*node) {
 // Tick returns the requests that are due, and when to call Tick again.
 func (rules *Rules) Tick(now time.Time) Orders {
 	o := Orders{now: now, probes: make(map[*node]int)}
-	rules.forget()
 	rules.expire(&o)
+	rules.forget()
 	rules.watchAll(&o)
 	groups := rules.groups()
 	for _, g := range groups {

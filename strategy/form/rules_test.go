@@ -24,10 +24,12 @@ import (
 //	blink NODE NODE                connect two nodes, and disconnect them before they can report it
 //	disconnect NODE NODE           close the connection between two nodes
 //	leave NODE                     close all connections of a node, as global:disconnect/0 does
-//	gone NODE...                   remove nodes from the Go nodes' member list
+//	gone, listed NODE...           remove nodes from the Go nodes' member list, or add them again
 //	exclude, include NODE...       change the list of exclusions
 //	restart                        restart the Go nodes, which lose their state
 //	gonodes COUNT                  set the number of Go nodes that run the rules
+//	late DURATION                  delay some answers by up to DURATION, and lose some
+//	move NODE TOPOLOGY             make another topology list a node
 //	speed COUNT                    limit the nodes to COUNT probed pairs per second in total
 //
 // These commands inspect the simulation:
@@ -130,6 +132,13 @@ func (w *world) run(command string, args []string) (string, error) {
 		n, err := strconv.Atoi(args[0])
 		w.speed = n
 		return "", err
+	case "late":
+		var err error
+		w.lateness, err = time.ParseDuration(args[0])
+		return "", err
+	case "move":
+		w.nodes[args[0]].topology = args[1]
+		return "", nil
 	case "restart":
 		for i := range w.rules {
 			w.rules[i] = New(w.random.Float64)
@@ -161,8 +170,8 @@ func (w *world) run(command string, args []string) (string, error) {
 	for i, name := range args {
 		n := w.nodes[name]
 		switch command {
-		case "gone":
-			n.gone = true
+		case "gone", "listed":
+			n.gone = command == "gone"
 		case "away":
 			n.up = time.Time{}
 		case "back": // reconnect the nodes one at a time
@@ -239,6 +248,8 @@ func (w *world) startAll(args []string) error {
 			model.notErlang = true
 		case "refuses":
 			model.refuses = true
+		case "unlisted":
+			model.gone = true
 		case "alone":
 			model.noConnectAll = true
 		default:

@@ -3,6 +3,7 @@ package form
 import (
 	"cmp"
 	"container/heap"
+	"context"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -27,6 +28,8 @@ type world struct {
 
 	speed int       // probed pairs per second, shared by all nodes; 0 means no limit
 	free  time.Time // when the nodes will have finished the probes requested so far
+
+	lateness time.Duration // the longest extra delay of an answer; some requests time out instead
 
 	lost      int // healthy connections that global closed
 	asked     int // the request count when a script last read it
@@ -164,7 +167,7 @@ func (w *world) execute(rules *Rules, q Request) {
 		panic("a request runs on a foreign node")
 	}
 	done := func(d time.Duration, a func() Answer) {
-		w.after(d, func() { rules.Done(q, a(), nil, w.now) })
+		w.after(d, func() { w.answer(rules, q, a()) })
 	}
 	switch q.Kind {
 	case Watch:
@@ -218,6 +221,19 @@ func (w *world) execute(rules *Rules, q Request) {
 	}
 }
 
+// answer passes the result of a request to the rules. If w.lateness is set, some results are late, and some are lost.
+func (w *world) answer(rules *Rules, q Request, a Answer) {
+	if w.lateness == 0 || w.random.IntN(3) > 0 {
+		rules.Done(q, a, nil, w.now)
+		return
+	}
+	var err error
+	if w.random.IntN(5) == 0 {
+		err = context.DeadlineExceeded
+	}
+	w.after(time.Duration(w.random.Int64N(int64(w.lateness))), func() { rules.Done(q, a, err, w.now) })
+}
+
 // canConnect reports whether a can connect to b, and how long the attempt takes.
 func (w *world) canConnect(a, b *beam) (bool, time.Duration) {
 	switch {
@@ -257,7 +273,7 @@ func (w *world) answerWatches() {
 				v.Transient = slices.DeleteFunc(slices.Clone(n.nodeups[o.from:]), func(name string) bool {
 					return n.sees[name] != nil || w.nodes[name].hidden
 				})
-				o.rules.Done(o.Request, Answer{View: v}, nil, w.now)
+				w.answer(o.rules, o.Request, Answer{View: v})
 			},
 		)
 		return true
@@ -283,6 +299,7 @@ func (n *beam) view() View {
 			v.Nodes = append(v.Nodes, other.name)
 		}
 	}
+	slices.Sort(v.Nodes)
 	return v
 }
 
