@@ -12,9 +12,8 @@ import (
 	"gonode/strategy/form"
 )
 
-// While one member hangs, the probe of a healthy member closes before the application can use it. A call to the hung member
-// has to share the probe's connection, which then stays open until the reply has arrived.
-func TestProbeOfHungMemberBreaksNoCall(t *testing.T) {
+// While one member hangs, the probe of a healthy member closes before the application can use it.
+func TestHungMemberKeepsNoOtherProbeOpen(t *testing.T) {
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		options := func(o *beam.Options) {
 			o.Args = append(o.Args, "-connect_all", "false", "-kernel", "net_setuptime", "120")
@@ -27,9 +26,6 @@ func TestProbeOfHungMemberBreaksNoCall(t *testing.T) {
 				receive {nodedown, 'a@127.0.0.1', _} -> ok end
 			end)),
 			receive {observing, ok} -> ok end`)
-		hung.Eval(t, `register(slow, spawn(fun() ->
-			receive {'$gen_call', From, _} -> timer:sleep(500), gen_server:reply(From, ok) end
-		end))`)
 		require.NoError(t, hung.Stop())
 
 		probe := form.Request{Kind: form.Probe, From: a.Name(), To: named("hung", "healthy"), Patient: true}
@@ -41,13 +37,8 @@ func TestProbeOfHungMemberBreaksNoCall(t *testing.T) {
 		}()
 		harness.EvalWithin(t, healthy, "undefined", "whereis(observer)")
 
-		harness.Eval(t, a, "true", `Caller = spawn(fun() ->
-				persistent_term:put(reply, catch gen_server:call({slow, 'hung@127.0.0.1'}, work, infinity))
-			end),
-			gonode_test:wait(fun() -> process_info(Caller, current_function) =:= {current_function, {gen, do_call, 4}} end)`)
 		require.NoError(t, hung.Cont())
 		require.Equal(t, probe.To, harness.Receive(t, answers))
-		harness.EvalWithin(t, a, "ok", "persistent_term:get(reply, none)")
 		harness.EvalWithin(t, a, "['go@127.0.0.1']", "nodes(connected)")
 	})
 }
@@ -63,5 +54,22 @@ func TestProbeSucceedsDespiteSteadyCaller(t *testing.T) {
 		answer, err := form.Asker{RPC: g.RPC, Self: g.Name()}.Ask(t.Context(), probe)
 		require.NoError(t, err)
 		require.Equal(t, probe.To, answer.Reached)
+	})
+}
+
+// A probe closes its connection whatever the application is doing. Here, one process is in a call that never returns, and
+// monitors the clock, which isn't a process.
+func TestProbeClosesConnectionThatIsInUse(t *testing.T) {
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		a, _ := c.Beam("a"), c.Beam("b")
+		harness.Eval(t, a, "[]", `B = 'b@127.0.0.1',
+			%s
+			true = net_kernel:hidden_connect_node(B),
+			Silent = spawn(B, timer, sleep, [infinity]),
+			Caller = spawn(fun() -> monitor(time_offset, clock_service), catch gen_server:call(Silent, work, infinity) end),
+			gonode_test:wait(fun() -> process_info(Caller, current_function) =:= {current_function, {gen, do_call, 4}} end),
+			Leave(B),
+			gonode_test:wait(fun() -> nodes(hidden) =:= [] end), %% the socket closes just after its owner has exited
+			nodes(connected)`, harness.ReadFile(t, "strategy/form/visit.erl"))
 	})
 }

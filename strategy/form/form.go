@@ -12,8 +12,7 @@
 // rules therefore join two clusters only after successfully probing every pair, and then connect all pairs at
 // once. A probe briefly opens a hidden connection, which global ignores.
 // The connections between nodes are never closed, except for those that a probe has opened. Such a connection must close
-// even if the application has begun to use it, because it can't become visible. The probing node first waits up to five
-// seconds for the replies to its own calls, unless it uses TLS or has more than 100,000 processes.
+// even if the application has begun to use it, because it can't become visible.
 //
 // Special cases are handled as follows:
 //

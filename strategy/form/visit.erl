@@ -1,9 +1,8 @@
 %% Closes a hidden connection that this program has opened. global ignores hidden connections.
 %%
 %% The application may have begun to use the connection. It has to close nevertheless, because it
-%% can't become visible, and would keep the two nodes from joining. But pending calls may finish.
+%% can't become visible, and would keep the two nodes from joining.
 %%
-%% Uses:    calls.erl - AwaitCalls
 %% Defines: Leave
 %% Cost:    A few calls to net_kernel, and a wait of up to a second for the connection to close.
 
@@ -16,12 +15,6 @@ ConnectionInfo = fun(Node) ->
         {ok, Info} -> maps:from_list(Info);
         _ -> #{}
     end
-end,
-
-%% Over plain TCP, a port controls the connection, and the handshake consists of five packets. With
-%% TLS, the number varies, so it shows nothing.
-IsUsed = fun({_Node, Controller}, #{in := In, out := Out}) ->
-    is_port(Controller) andalso In + Out > 5
 end,
 
 %% Sends the same message as net_kernel does, because erlang:disconnect_node/1 could close a newer
@@ -38,14 +31,10 @@ Disconnect = fun(Owner) ->
     net_kernel:get_net_ticktime()
 end,
 
-%% It waits for the calls on another probe's connection too, so that no join starts before that
-%% connection closes.
 Leave = fun(Node) ->
-    case {lists:keyfind(Node, 1, erlang:system_info(dist_ctrl)), ConnectionInfo(Node)} of
-        {{_, _} = Connection, #{type := hidden, state := up, owner := Owner} = Info} ->
-            IsUsed(Connection, Info) andalso AwaitCalls(Node),
-            lists:member(Connection, EarlierConnections) orelse Disconnect(Owner);
-        _ ->
-            ok
+    New = erlang:system_info(dist_ctrl) -- EarlierConnections,
+    case lists:keymember(Node, 1, New) andalso ConnectionInfo(Node) of
+        #{type := hidden, state := up, owner := Owner} -> Disconnect(Owner);
+        _ -> ok
     end
 end,
