@@ -192,7 +192,7 @@ func (n *Node) topologiesOfPeers() map[string][]string {
 		}
 		for _, want := range status.Wants {
 			if want.Source != "mesh" {
-				topologies[status.Node] = append(topologies[status.Node], want.Source)
+				topologies[status.Node] = append(topologies[status.Node], n.engine.ClusterOf(want.Source))
 			}
 		}
 	}

@@ -200,6 +200,15 @@ type Source struct {
 	// Exclude is a comma-separated list of patterns for nodes that Form should ignore, such as
 	// "batch@*,b@10.0.0.7".
 	Exclude string
+
+	// Cluster names the cluster that the discovered nodes belong to. If empty, it is Name, so that each source
+	// has a cluster of its own. The nodes of sources that share a cluster should all be connected to each
+	// other, and inspection reports a gap if they aren't.
+	//
+	// Those of the sources that set Form are formed together, and the Exclude patterns of each apply to all.
+	// The status of each one counts the members of the whole cluster, but only the first reports its joins
+	// and the nodes that can't connect.
+	Cluster string
 }
 
 // Sources converts strategies to sources. Each source is named after the result of the strategy's String

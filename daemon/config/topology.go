@@ -26,10 +26,11 @@ type Topology struct {
 	Strategy string // one of Strategies
 	Origin   Origin
 
-	more   []strategy.Kind // the strategies that are not built in
-	named  []value         // the strategy name from each layer; the last one wins
-	values []value         // the other options
-	form   bool
+	more    []strategy.Kind // the strategies that are not built in
+	named   []value         // the strategy name from each layer; the last one wins
+	values  []value         // the other options
+	form    bool
+	cluster string // empty if the key isn't set
 }
 
 // Env describes the local node to its strategies.
@@ -126,6 +127,33 @@ func (c *Config) readTopologies(r *reader, more []strategy.Kind, layers []value)
 		r.errs = append(r.errs, read.errs...)
 	}
 	c.Topologies = slices.DeleteFunc(c.Topologies, func(t *Topology) bool { return slices.Contains(ignored, t) })
+	c.warnOfPartlyFormedClusters(r)
+}
+
+// warnOfPartlyFormedClusters warns about each topology without form whose cluster another topology forms.
+func (c *Config) warnOfPartlyFormedClusters(r *reader) {
+	formed := map[string]bool{}
+	for _, t := range c.Topologies {
+		if t.form {
+			formed[t.clusterName()] = true
+		}
+	}
+	for _, t := range c.Topologies {
+		if !t.form && formed[t.clusterName()] {
+			r.warn(t.Origin, "topologies."+t.Name, "lacks form: true, so its nodes are not connected to the rest of cluster "+t.clusterName())
+		}
+	}
+}
+
+func (t *Topology) clusterName() string { return cmp.Or(t.cluster, t.Name) }
+
+// parseCluster checks the name of a cluster, which may be that of a topology.
+func parseCluster(text string) (string, error) {
+	text = input.Clean(text)
+	if !topologyName().MatchString(text) {
+		return "", errors.New("want up to 64 letters, digits, - and _")
+	}
+	return text, nil
 }
 
 // addTopology adds an entry of a topologies section to c, or to the topology of that name from an earlier layer.
@@ -207,6 +235,10 @@ func (t *Topology) build(env strategy.Env) (cachedSource, *reader) {
 		key(&t.form, nil, `config:"form" default:"false"`),
 		key(&exclude, into(input.NodePattern), `config:"form_exclude" words:"true" default:"(none)"`),
 	}
+	// A program's own strategy may have an option of this name, which takes precedence.
+	if _, err := (option{parts: options}).find("cluster", ""); err != nil {
+		common = append(common, key(&t.cluster, into(parseCluster), `config:"cluster" default:"(the topology's name)"`))
+	}
 	all := option{parts: append(common, options...)}
 	if len(kind.Modules) > 0 {
 		all.unused = unused
@@ -217,7 +249,9 @@ func (t *Topology) build(env strategy.Env) (cachedSource, *reader) {
 		return m, r
 	}
 	s := r.createStrategy(create, whole)
-	m.Source = strategy.Source{Name: t.Name, Strategy: asComparable(s), Form: t.form, Exclude: strings.Join(exclude, ",")}
+	m.Source = strategy.Source{
+		Name: t.Name, Strategy: asComparable(s), Form: t.form, Exclude: strings.Join(exclude, ","), Cluster: t.cluster,
+	}
 	m.settles, _ = s.(settler)
 	return m, r
 }

@@ -68,6 +68,9 @@ func withUniqueNames(sources []strategy.Source, mesh strategy.Strategy) []strate
 	taken := map[string]bool{meshName: true}
 	var all []strategy.Source
 	for _, s := range sources {
+		if s.Form && s.Name == "" { // forming takes an empty name to mean that a node has no topology
+			s.Name = "unnamed"
+		}
 		name := s.Name
 		for n := 2; taken[s.Name]; n++ {
 			s.Name = fmt.Sprintf("%s#%d", name, n)

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"path"
@@ -14,15 +15,36 @@ import (
 )
 
 // formation holds the state for connecting Erlang nodes to each other. form.Rules decides which requests to send, and the
-// engine sends them with Config.Ask. Engine.mu guards all fields.
+// engine sends them with Config.Ask. The rules take the sources that share a cluster for one topology, which is named after
+// that cluster. Engine.mu guards all fields.
 type formation struct {
 	rules   *form.Rules
 	sources []strategy.Source // the sources that set Form
 	skipped []form.Skipped    // the connected nodes that were left out at the last tick
 	used    bool              // there were such sources at the last tick, so the rules may still have members to remove
+
+	clusters map[string]string // the cluster of each source, with or without Form
 }
 
 func newFormation() formation { return formation{rules: form.New(rand.Float64)} }
+
+func clusterOf(s strategy.Source) string { return cmp.Or(s.Cluster, s.Name) }
+
+// clustersOf returns the value of formation.clusters for the given sources.
+func clustersOf(sources []strategy.Source) map[string]string {
+	clusters := make(map[string]string)
+	for _, s := range withUniqueNames(sources, nil) {
+		clusters[s.Name] = clusterOf(s)
+	}
+	return clusters
+}
+
+// ClusterOf returns the name of the named source's cluster; see [strategy.Source.Cluster].
+func (e *Engine) ClusterOf(source string) string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return cmp.Or(e.formation.clusters[source], source)
+}
 
 // form returns the requests to send to Erlang nodes next. The caller must hold the lock.
 func (e *Engine) form(now time.Time, o *actions) []form.Request {
@@ -41,14 +63,43 @@ func (e *Engine) form(now time.Time, o *actions) []form.Request {
 	}
 	f.rules.Update(members, now)
 	next := f.rules.Tick(now)
-	f.skipped = slices.Concat(f.rules.Skipped(), f.listedTwice(e.core.targets))
+	f.skipped = f.listedTwice(e.core.targets)
+	for _, s := range f.rules.Skipped() {
+		s.Topology = f.sourceIn(s.Topology, e.core.targets[s.Node])
+		f.skipped = append(f.skipped, s)
+	}
 	if !next.Wake.IsZero() {
 		o.wakeAt(next.Wake)
 	}
 	for _, d := range f.rules.Decisions() {
+		d.Source = f.sourceIn(d.Source, e.core.targets[d.Node])
 		e.core.recordForming(d)
 	}
 	return next.Requests
+}
+
+// sourceIn returns the source under which to report t, which may be nil, as a node of the given cluster. That is t's own source
+// if it is part of the cluster, and otherwise the cluster's first source.
+func (f *formation) sourceIn(cluster string, t *target) string {
+	if t != nil && f.formedBy(t.cluster) == cluster {
+		return t.cluster
+	}
+	for _, s := range f.sources {
+		if clusterOf(s) == cluster {
+			return s.Name
+		}
+	}
+	return cluster
+}
+
+// formedBy returns the cluster that the named source forms, or "" if the source doesn't set Form.
+func (f *formation) formedBy(source string) string {
+	for _, s := range f.sources {
+		if s.Name == source {
+			return clusterOf(s)
+		}
+	}
+	return ""
 }
 
 // recordForming records a decision of the rules, in the history of both nodes that it is about.
@@ -79,8 +130,10 @@ func (f *formation) member(t *target) form.Member {
 		return m
 	}
 	t.cluster = f.sources[i].Name
-	m.Topology = t.cluster
-	m.Excluded = matches(f.sources[i].Exclude, t.name)
+	m.Topology = clusterOf(f.sources[i])
+	m.Excluded = slices.ContainsFunc(f.sources, func(s strategy.Source) bool {
+		return clusterOf(s) == m.Topology && matches(s.Exclude, t.name)
+	})
 	return m
 }
 
@@ -89,7 +142,7 @@ func (f *formation) listedTwice(targets map[string]*target) []form.Skipped {
 	var skipped []form.Skipped
 	for _, s := range f.sources {
 		for _, t := range targets {
-			if t.up && t.cluster != s.Name && t.isListedBy(s.Name) {
+			if t.up && t.isListedBy(s.Name) && f.formedBy(t.cluster) != clusterOf(s) {
 				reason := "already in topology " + t.cluster
 				skipped = append(skipped, form.Skipped{Node: t.name, Topology: s.Name, Reason: reason, Severity: form.Expected})
 			}
@@ -126,13 +179,25 @@ func matches(patterns, name string) bool {
 func (e *Engine) sourceStatus() []SourceStatus {
 	all := e.core.sourceStatus()
 	for i := range all {
-		if slices.ContainsFunc(e.formation.sources, func(s strategy.Source) bool { return s.Name == all[i].Name }) {
-			status := e.formation.rules.Status(all[i].Name)
-			status.Skipped = e.formation.skippedIn(all[i].Name)
-			all[i].Form = &status
-		}
+		all[i].Form = e.formation.status(all[i].Name)
 	}
 	return all
+}
+
+// status returns the status of the cluster that the named source forms, or nil if the source doesn't set Form.
+func (f *formation) status(source string) *form.Status {
+	cluster := f.formedBy(source)
+	if cluster == "" {
+		return nil
+	}
+	status := f.rules.Status(cluster)
+	status.Skipped = f.skippedIn(source)
+	if source != f.sourceIn(cluster, nil) { // callers add these up, so only one source of a cluster reports them
+		status.Apart = nil
+		status.Partition = nil
+		status.Joins = 0
+	}
+	return &status
 }
 
 // cluster describes the source's cluster. It returns "" if the source doesn't set Form.

@@ -26,6 +26,7 @@
 //   - Healing a partition takes longer if the network failed while global was still synchronizing new connections.
 //   - If two nodes have the same name, their clusters are kept separate.
 //   - Each pair is connected explicitly, so nodes may set dist_auto_connect to never or once.
+//   - Topologies that share a [gonode/strategy.Source.Cluster] count as one topology.
 //   - A node that is in two topologies belongs to the first one.
 //   - Nodes in different topologies are not connected, unless Erlang has already connected those topologies. A node then
 //     joins the combined cluster. Two nodes that are listed only by topologies without Form are never connected. A join

@@ -207,7 +207,7 @@ func TestExampleHasAllOptions(t *testing.T) {
 	c, _, err := load("postgres")
 	require.NoError(t, err)
 	for _, s := range c.Settings() {
-		if name, ok := strings.CutPrefix(s.Key, "topologies.db."); ok && !strings.HasPrefix(name, "form") {
+		if name, ok := strings.CutPrefix(s.Key, "topologies.db."); ok && !strings.HasPrefix(name, "form") && name != "cluster" {
 			require.Regexp(t, `(?m)^ *(# )?`+name+`: `, string(example))
 		}
 	}

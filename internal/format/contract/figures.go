@@ -3,7 +3,7 @@ package contract
 import "time"
 
 // TopologiesFunc names the function in the Erlang module gonode that maps a Go node's peers to the names of the topologies
-// that list them.
+// that list them. Topologies that share a cluster appear under the name of that cluster.
 const TopologiesFunc = "topologies"
 
 // FiguresFunc and TopFunc name the functions in the Erlang module gonode that report a Go node's statistics. They are

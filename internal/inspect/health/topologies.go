@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// Topologies maps each node to the topologies that it belongs to.
+// Topologies maps each node to the topologies that it belongs to. Go nodes report the topologies that share a cluster as one.
 type Topologies map[string]map[topology]bool
 
 // A topology is identified by its Go node too, because other Go nodes may have other names for the same cluster.
