@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -22,6 +23,7 @@ type converter struct {
 	names    map[topologyID]string // the output name of each converted topology
 	isTaken  map[string]bool       // output names that are in use or reserved
 	suffixes map[string]int        // how many numbered variants of each name have been tried
+	isShared bool                  // the file has several topologies, which get sharedCluster
 
 	// The current topology:
 	line     int
@@ -37,6 +39,10 @@ type topologyID struct {
 	library elixir.Library
 	name    string
 }
+
+// sharedCluster is the cluster of all topologies, if a file has several. The libraries connect a node to whatever any of its
+// topologies finds, so they make one cluster.
+const sharedCluster = "main"
 
 func newConverter(a *cli.App, file string) *converter {
 	return &converter{
@@ -58,6 +64,7 @@ func (c *converter) convert(topologies []elixir.Topology) string {
 			c.nameFor(topologyID{t.Library, t.Name})
 		}
 	}
+	c.isShared = hasSeveral(topologies)
 	var all strings.Builder
 	all.WriteString("topologies:\n")
 	isConverted := map[string]bool{}
@@ -79,6 +86,17 @@ func (c *converter) convert(topologies []elixir.Topology) string {
 		all.WriteString(c.out.String())
 	}
 	return all.String()
+}
+
+// hasSeveral reports whether there is more than one topology, not counting alternative definitions.
+func hasSeveral(topologies []elixir.Topology) bool {
+	if len(topologies) < 2 {
+		return false
+	}
+	first := topologies[0]
+	return slices.ContainsFunc(topologies[1:], func(t elixir.Topology) bool {
+		return t.Name == "" || t.Name != first.Name || t.Library != first.Library
+	})
 }
 
 // begin makes t the current topology.
@@ -153,6 +171,9 @@ func (c *converter) topology(t elixir.Topology) bool {
 	}
 	fmt.Fprintf(&c.out, "  %s:\n", output.YAMLString(c.name))
 	c.write("strategy", c.strategy, module)
+	if c.isShared {
+		fmt.Fprintf(&c.out, "    cluster: %s\n", sharedCluster)
+	}
 	items := flatten(options)
 	if c.strategy == "postgres" {
 		items = c.fromPostgrex(items)

@@ -60,6 +60,10 @@ func importCommand(a *cli.App) *cobra.Command {
 			if _, err := io.WriteString(a.Stdout, c.convert(topologies)); err != nil {
 				return fmt.Errorf("write the output: %w", err)
 			}
+			if c.isShared {
+				a.Notef("the topologies have cluster: %s, so that their nodes are one cluster, as with the library; "+
+					"remove that key from those whose nodes should stay separate", sharedCluster)
+			}
 			a.Notef("set name to a node name that your nodes can reach, such as go@10.1.2.3")
 			a.Notef("if you remove the library, add form: true to each topology, so that the Go node connects your nodes " +
 				"to each other; gossip and postgres need the library to stay")
