@@ -80,6 +80,7 @@ const topologiesHelp = `
 #
 #   form: true                   connect the topology's Erlang nodes to each other; hidden then defaults to true
 #   form_exclude: ["batch@*"]    patterns for the nodes to leave out of the cluster
+#   cluster: main                the cluster that it shares with other topologies; by default, the topology's own name
 `
 
 // exampleTopologies returns the examples of all strategies.

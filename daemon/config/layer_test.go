@@ -241,7 +241,9 @@ func TestChangedKeysAreClassifiedAsLiveOrNeedingRestart(t *testing.T) {
 	require.Equal(
 		t,
 		Changes{
-			Live: []string{"topologies.b.strategy", "topologies.b.form", "topologies.b.form_exclude", "topologies.b.interval"},
+			Live: []string{
+				"topologies.b.strategy", "topologies.b.form", "topologies.b.form_exclude", "topologies.b.cluster", "topologies.b.interval",
+			},
 		}, changes(", b: local-epmd", ""),
 	)
 	require.Equal(t, Changes{Live: []string{"min_members"}, Restart: []string{"name"}}, changes("a@127.0.0.1", "b@127.0.0.1\nmin_members: 3"))

@@ -52,7 +52,7 @@ func TestExampleIsValidAndComplete(t *testing.T) {
 	require.Empty(t, c.Warnings)
 	for _, s := range c.Settings() {
 		name, isOurs := strings.CutPrefix(s.Key, "topologies.pods.")
-		if isOurs && !strings.HasPrefix(name, "form") { // all topologies have form and form_exclude
+		if isOurs && !strings.HasPrefix(name, "form") && name != "cluster" { // all topologies have these keys
 			require.Regexp(t, `(?m)^ *(# )?`+name+`: ?`, string(part), "the example lacks %s", name)
 		}
 	}
