@@ -6,6 +6,8 @@ import (
 	"math"
 
 	"ergo.services/ergo/gen"
+
+	"gonode/internal/util/localruns"
 )
 
 // Identity holds the identity of this node in both Erlang and the Ergo runtime, which number processes differently.
@@ -14,7 +16,8 @@ import (
 //
 // An Encoder or Decoder with an Identity translates between the two schemes. Identifiers from an earlier run of this
 // node are preserved. In Go, their creation has more than 32 bits, so that the runtime does not mistake them for its
-// own.
+// own. The pids of the nodes that this program has started are translated even without an Identity, so they have the
+// same encoding on a connection as in [Marshal].
 type Identity struct {
 	Node     gen.Atom
 	Creation uint32 // the creation that Erlang sees
@@ -57,7 +60,7 @@ func (id *Identity) creation(node gen.Atom, runtime int64) (creation uint32, own
 		return 0, false, errors.New("no node name")
 	case id != nil && node == id.Node && runtime == id.Runtime:
 		return id.Creation, true, nil
-	case id != nil && node == id.Node && runtime>>32 == oldIncarnation>>32:
+	case runtime>>32 == oldIncarnation>>32:
 		return uint32(runtime), false, nil
 	case runtime < 0 || runtime > math.MaxUint32:
 		return 0, false, errors.New("creation with more than 32 bits; it may belong to another runtime")
@@ -89,7 +92,8 @@ func (id *Identity) pidToWire(p gen.PID) (num, serial, creation uint32, err erro
 		return 0, 0, 0, err
 	}
 	if !own {
-		return uint32(p.ID), uint32(p.ID >> 32), creation, nil
+		num, serial = splitID(p)
+		return num, serial, creation, nil
 	}
 	if p.ID>>pidBits > math.MaxUint32 {
 		return 0, 0, 0, errors.New("ID with more than 47 bits")
@@ -103,7 +107,32 @@ func (id *Identity) pidFromWire(node gen.Atom, num, serial, creation uint32) gen
 	if num < 1<<pidBits && id.isOwn(node, creation) {
 		return gen.PID{Node: node, ID: uint64(serial)<<pidBits | uint64(num), Creation: id.Runtime}
 	}
-	return gen.PID{Node: node, ID: uint64(serial)<<32 | uint64(num), Creation: id.foreign(node, creation)}
+	return gen.PID{Node: node, ID: joinID(node, num, serial, creation), Creation: id.foreign(node, creation)}
+}
+
+// splitID returns the number and the serial that Erlang sees in a pid. They are the two halves of the ID, unless Ergo has
+// numbered the process in this program.
+func splitID(p gen.PID) (num, serial uint32) {
+	if p.ID < 1<<pidBits || !isLocalRun(p.Node, uint32(p.Creation)) {
+		return uint32(p.ID), uint32(p.ID >> 32)
+	}
+	// The bits above the serial are zero, except in a pid that another node has made up.
+	excess := uint32(p.ID >> (32 + pidBits))
+	return excess<<pidBits | uint32(p.ID&(1<<pidBits-1)), uint32(p.ID >> pidBits)
+}
+
+// joinID is the inverse of splitID.
+func joinID(node gen.Atom, num, serial, creation uint32) uint64 {
+	id := uint64(serial)<<32 | uint64(num)
+	if id < 1<<pidBits || !isLocalRun(node, creation) {
+		return id
+	}
+	excess := uint64(num >> pidBits)
+	return excess<<(32+pidBits) | uint64(serial)<<pidBits | uint64(num&(1<<pidBits-1))
+}
+
+func isLocalRun(node gen.Atom, creation uint32) bool {
+	return localruns.Has(localruns.Run{Node: string(node), Creation: int64(creation)})
 }
 
 // refToWire returns the fields of a reference's wire format. A reference created by Ergo stores one 32-bit word in each

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"ergo.services/ergo/gen"
+
+	"gonode/internal/util/localruns"
 )
 
 // setCreation replaces the creation in the pids and references of a node that has no processes yet.
@@ -23,6 +25,8 @@ func setCreation(node Node, creation uint32) {
 	}
 	*current = int64(creation)
 	corePID.Creation = int64(creation)
+	// The creation is now the same in Go and on the wire, so it doesn't show how the ID of a pid is laid out.
+	localruns.Add(localruns.Run{Node: string(node.Name()), Creation: int64(creation)})
 }
 
 // fieldOf returns the address of a field of Ergo's node, or nil if there is no such field of type T.

@@ -1,0 +1,84 @@
+package node
+
+import (
+	"encoding/binary"
+	"fmt"
+	"testing"
+
+	"ergo.services/ergo/gen"
+	"github.com/stretchr/testify/require"
+
+	"gonode/etf"
+	"gonode/internal/testkit/freeport"
+)
+
+// erlangPID returns what term_to_binary returns for a pid of n with the given ID.
+func erlangPID(n *Node, id uint64) []byte {
+	data := append([]byte{131, 88, 119, byte(len(n.Name()))}, n.Name()...)
+	data = binary.BigEndian.AppendUint32(data, uint32(id%(1<<15)))
+	data = binary.BigEndian.AppendUint32(data, uint32(id>>15))
+	return binary.BigEndian.AppendUint32(data, n.Creation())
+}
+
+func TestPIDIsTheSameOnEveryRoute(t *testing.T) {
+	n := start(t, "a@127.0.0.1", freeport.Get())
+	local := &etf.Identity{Node: n.name, Creation: n.Creation(), Runtime: n.ergo.Creation()}
+	// Spawned functions have IDs from 1<<46, or from 1<<27 for OTP 23.
+	for _, id := range []uint64{1000, 1<<15 - 1, 1 << 15, 33000, 1<<27 | 5, 1<<32 | 5, 1<<46 | 5, 1<<47 - 1} {
+		t.Run(fmt.Sprint(id), func(t *testing.T) {
+			pid := n.ergo.PID()
+			pid.ID = id
+			stored := erlangPID(n, id)
+
+			sent, err := (&etf.Encoder{Local: local}).AppendTerm([]byte{131}, pid)
+			require.NoError(t, err)
+			require.Equal(t, stored, sent, "sent on a connection")
+			var received gen.PID
+			require.NoError(t, (&etf.Decoder{Local: local}).Raw(stored[1:]).Unmarshal(&received))
+			require.Equal(t, pid, received, "received on a connection")
+
+			marshaled, err := etf.Marshal(pid)
+			require.NoError(t, err)
+			require.Equal(t, stored, marshaled, "Marshal")
+			var loaded gen.PID
+			require.NoError(t, etf.Unmarshal(stored, &loaded))
+			require.Equal(t, pid, loaded, "Unmarshal")
+		})
+	}
+}
+
+// A pid with a larger number than a Go node ever uses must neither change nor turn into the pid of a process.
+func TestMadeUpPIDSurvivesUnmarshal(t *testing.T) {
+	n := start(t, "a@127.0.0.1", freeport.Get())
+	stored := erlangPID(n, 1000)
+	binary.BigEndian.PutUint32(stored[len(stored)-12:], 1<<15|1000)
+	var pid gen.PID
+	require.NoError(t, etf.Unmarshal(stored, &pid))
+	require.GreaterOrEqual(t, pid.ID, uint64(1<<47))
+	again, err := etf.Marshal(pid)
+	require.NoError(t, err)
+	require.Equal(t, stored, again)
+}
+
+func TestLargePIDOfEarlierRunStaysDead(t *testing.T) {
+	port := freeport.Get()
+	first := start(t, "a@127.0.0.1", port)
+	stored := erlangPID(first, 33000)
+	require.NoError(t, shutdown(first))
+	n := start(t, "a@127.0.0.1", port)
+	local := &etf.Identity{Node: n.name, Creation: n.Creation(), Runtime: n.ergo.Creation()}
+
+	var loaded gen.PID
+	require.NoError(t, etf.Unmarshal(stored, &loaded))
+	var received gen.PID
+	require.NoError(t, (&etf.Decoder{Local: local}).Raw(stored[1:]).Unmarshal(&received))
+	for _, pid := range []gen.PID{loaded, received} {
+		require.NotEqual(t, n.Creation(), uint32(pid.Creation))
+		marshaled, err := etf.Marshal(pid)
+		require.NoError(t, err)
+		require.Equal(t, stored, marshaled)
+		sent, err := (&etf.Encoder{Local: local}).AppendTerm([]byte{131}, pid)
+		require.NoError(t, err)
+		require.Equal(t, stored, sent)
+	}
+}
