@@ -13,7 +13,7 @@ var layers = [][]string{
 	{"etf", "dist", "epmd", "internal/otp"},
 	{"events", "strategy", "internal/elixir", "internal/format"},
 	{"node"},
-	{"global", "pg", "phoenix", "internal/inspect"},
+	{"global", "pg", "phoenix", "internal/delegate", "internal/inspect"},
 	{"daemon", "internal/cli"},
 	{"cmd"},
 }
