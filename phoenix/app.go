@@ -48,24 +48,15 @@ func (a *App) PubSub(name string) *PubSub {
 	return ps
 }
 
-// nodes returns the other nodes that run a PubSub, beginning with the one that has been connected longest. A node
-// that has just started doesn't know the presences on the other nodes yet.
-func (a *App) nodes() []string {
+// nodes returns the other nodes that run a PubSub.
+func (a *App) nodes() []node.Peer {
 	hasPubSub := make(map[string]bool)
 	for _, group := range a.scope.Groups() {
 		for _, pid := range a.scope.Members(group) {
 			hasPubSub[string(pid.Node)] = true
 		}
 	}
-	peers := a.node.Nodes()
-	slices.SortStableFunc(peers, func(x, y node.Peer) int { return x.Since.Compare(y.Since) })
-	var names []string
-	for _, peer := range peers {
-		if hasPubSub[peer.Name] {
-			names = append(names, peer.Name)
-		}
-	}
-	return names
+	return slices.DeleteFunc(a.node.Nodes(), func(peer node.Peer) bool { return !hasPubSub[peer.Name] })
 }
 
 func (a *App) isElsewhere(pid gen.PID) bool { return string(pid.Node) != a.node.Name() }

@@ -4,19 +4,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"ergo.services/ergo/gen"
 
 	"gonode/etf"
+	"gonode/internal/delegate"
 	"gonode/node"
 )
 
 // Presence represents an application's Phoenix.Presence. Its methods are safe for concurrent use, and call the Presence
-// module on the node that has been connected longest, of those that run it. If there is no such node, Track waits for
-// one, and List returns an error that wraps [ErrNoNodes].
+// module on the node that has been connected longest, of those that run it and respond. A hidden node has a Presence of
+// its own, so it is used only while no visible node runs one. If there is no node at all, Track waits for one, and List
+// returns an error that wraps [ErrNoNodes].
 type Presence struct {
 	app    *App
 	module string
@@ -33,7 +35,7 @@ func (a *App) Presence(name string) *Presence {
 //	var present map[string]struct{ Metas []Meta }
 //	err := presence.List(ctx, "room:42", &present)
 func (p *Presence) List(ctx context.Context, topic string, v any) error {
-	_, err := p.call(ctx, "list", v, topic)
+	_, err := p.call(ctx, p.app.nodes, "list", v, topic)
 	return err
 }
 
@@ -55,7 +57,7 @@ func (p *Presence) Track(ctx context.Context, topic, key string, meta any) (*Tra
 	if err != nil {
 		return nil, fmt.Errorf("track %s in %s: %w", key, topic, err)
 	}
-	t := &Tracked{presence: p, topic: topic, key: key, meta: term}
+	t := &Tracked{presence: p, topic: topic, key: key, meta: term, lock: make(chan struct{}, 1)}
 	if err := t.trackWhenRunning(ctx); err != nil {
 		return nil, err
 	}
@@ -64,20 +66,37 @@ func (p *Presence) Track(ctx context.Context, topic, key string, meta any) (*Tra
 	return t, nil
 }
 
-// call calls a function of the Presence module on the first node that runs the Presence, and returns that node's name. It
+// call calls a function of the Presence module on the first of the nodes that runs the Presence, and returns that node. It
 // may have to try several nodes: Go nodes and other applications lack the module, and nodes such as background workers may
 // have it without running the Presence.
-func (p *Presence) call(ctx context.Context, function string, result any, args ...any) (string, error) {
-	for _, name := range p.app.nodes() {
-		if has, err := p.app.hasModule(ctx, name, gen.Atom(p.module)); err == nil && !has {
-			continue // skip the call, which would fail and show up in the program's metrics
-		}
-		err := p.app.node.RPC(ctx, name, p.module, function, result, args...)
-		if !errors.Is(err, node.ErrUndef) && !notRunning(err) {
-			return name, err
-		}
+func (p *Presence) call(ctx context.Context, nodes func() []node.Peer, function string, result any, args ...any) (node.Peer, error) {
+	name := strings.TrimPrefix(p.module, "Elixir.")
+	var chosen node.Peer
+	outcome := fmt.Errorf("%s: %w", name, ErrNoNodes)
+	err := delegate.Search[bool]{
+		Nodes: nodes,
+		Query: func(ctx context.Context, peer string) (bool, error) {
+			return p.app.hasModule(ctx, peer, gen.Atom(p.module))
+		},
+		Use: func(peer node.Peer, has bool, err error) delegate.Verdict {
+			if err == nil && !has {
+				return delegate.Unsuitable // skip the call, which would fail and show up in the program's metrics
+			}
+			if errors.Is(err, gen.ErrNoConnection) {
+				return delegate.Unsuitable
+			}
+			err = p.app.node.RPC(ctx, peer.Name, p.module, function, result, args...)
+			if errors.Is(err, node.ErrUndef) || notRunning(err) {
+				return delegate.Unsuitable
+			}
+			chosen, outcome = peer, err
+			return delegate.Done
+		},
+	}.Run(ctx)
+	if err != nil {
+		return node.Peer{}, fmt.Errorf("%s.%s: %w", name, function, err)
 	}
-	return "", fmt.Errorf("%s: %w", strings.TrimPrefix(p.module, "Elixir."), ErrNoNodes)
+	return chosen, outcome
 }
 
 // notRunning reports whether a call failed because the Presence isn't running on the node, which shows up as a missing
@@ -119,9 +138,9 @@ type Tracked struct {
 	ctx        context.Context // canceled by Close
 	cancel     context.CancelFunc
 
-	mu   sync.Mutex
+	lock chan struct{} // full while a call uses the fields below; unlike a mutex, waiting for it can be canceled
 	meta any
-	node string        // the node that holds the entry
+	node node.Peer     // the node that holds the entry
 	box  *node.Mailbox // the tracked process, which is linked to the process that holds the entry
 }
 
@@ -131,38 +150,42 @@ func (t *Tracked) Update(ctx context.Context, meta any) error {
 	if err != nil {
 		return fmt.Errorf("update %s in %s: %w", t.key, t.topic, err)
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	select {
+	case t.lock <- struct{}{}:
+		defer func() { <-t.lock }()
+	case <-ctx.Done():
+		return fmt.Errorf("update %s in %s: %w", t.key, t.topic, context.Cause(ctx))
+	}
 	t.meta = term
 	p := t.presence
-	return p.app.node.RPC(ctx, t.node, p.module, "update", etf.OK(nil), t.box.PID(), t.topic, t.key, term)
+	return p.app.node.RPC(ctx, t.node.Name, p.module, "update", etf.OK(nil), t.box.PID(), t.topic, t.key, term)
 }
 
 // Close removes the entry.
 func (t *Tracked) Close() { t.cancel() }
 
-// track adds the entry. It uses a new process each time, because with phoenix_pubsub 2.0 to 2.2, other nodes reject a
-// process for 20 minutes after the node that tracked it has left.
-func (t *Tracked) track(ctx context.Context) error {
+// track adds the entry on one of the nodes. It uses a new process each time, because with phoenix_pubsub 2.0 to 2.2, other
+// nodes reject a process for 20 minutes after the node that tracked it has left.
+func (t *Tracked) track(ctx context.Context, nodes func() []node.Peer) error {
 	box, err := t.presence.app.node.Mailbox("")
 	if err != nil {
 		return err
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	name, err := t.presence.call(ctx, "track", etf.OK(nil), box.PID(), t.topic, t.key, t.meta)
+	t.lock <- struct{}{}
+	defer func() { <-t.lock }()
+	peer, err := t.presence.call(ctx, nodes, "track", etf.OK(nil), box.PID(), t.topic, t.key, t.meta)
 	if err != nil {
 		box.Close()
 		return err
 	}
-	t.node, t.box = name, box
+	t.node, t.box = peer, box
 	return nil
 }
 
 // trackWhenRunning adds the entry as soon as a connected node runs the Presence.
 func (t *Tracked) trackWhenRunning(ctx context.Context) error {
 	for {
-		err := t.track(ctx)
+		err := t.track(ctx, t.presence.app.nodes)
 		if !errors.Is(err, ErrNoNodes) {
 			return err
 		}
@@ -200,7 +223,7 @@ func (a *App) pause(ctx context.Context) error {
 // keep restores the entry when the process that holds it exits. It returns after Close, or when the node stops.
 func (t *Tracked) keep() {
 	for {
-		m, err := t.box.Receive(t.ctx)
+		m, err := t.receive()
 		if err != nil {
 			t.box.Close()
 			return
@@ -218,10 +241,31 @@ func (t *Tracked) keep() {
 	}
 }
 
+// receive waits for the next message of the tracked process. While a hidden node holds the entry, it keeps trying to move
+// the entry to a visible one.
+func (t *Tracked) receive() (node.Message, error) {
+	visible := func() []node.Peer {
+		return slices.DeleteFunc(t.presence.app.nodes(), func(peer node.Peer) bool { return peer.Hidden })
+	}
+	for t.node.Hidden {
+		ctx, cancel := context.WithTimeout(t.ctx, retryInterval)
+		m, err := t.box.Receive(ctx)
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) {
+			return m, err
+		}
+		old := t.box
+		if err := t.track(t.ctx, visible); err == nil {
+			old.Close()
+		}
+	}
+	return t.box.Receive(t.ctx)
+}
+
 // restore adds the entry again. It keeps trying until Close is called or the node stops.
 func (t *Tracked) restore() error {
 	for {
-		if err := t.track(t.ctx); err == nil {
+		if err := t.track(t.ctx, t.presence.app.nodes); err == nil {
 			return nil
 		}
 		if err := t.presence.app.pause(t.ctx); err != nil {

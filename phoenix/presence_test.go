@@ -164,3 +164,70 @@ func TestEntryThatIsClosedDuringOutageLeavesNothingBehind(t *testing.T) {
 		require.Len(t, fake.changed, 1, "the entry was added only once")
 	})
 }
+
+// runPresence makes a node run a PubSub and a Presence.
+func runPresence(t *testing.T, n *node.Node) *fakePresence {
+	t.Helper()
+	require.NoError(t, open(t, n).PubSub("MyApp.PubSub").Subscribe(t.Context(), "room").Err())
+	fake := &fakePresence{node: n}
+	fake.restart(t)
+	require.NoError(t, n.Export("Elixir.MyAppWeb.Presence", "track", fake.track))
+	require.NoError(t, n.Export("Elixir.MyAppWeb.Presence", "update", fake.track))
+	require.NoError(t, n.Export("Elixir.MyAppWeb.Presence", "list", fake.list))
+	synctest.Wait()
+	return fake
+}
+
+func TestHungNodeDoesNotBlockPresence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, hung := nodetest.Pair(t)
+		presence := open(t, n).Presence("MyAppWeb.Presence")
+		runPresence(t, hung.Node)
+		time.Sleep(time.Second)
+		healthy := nodetest.NewPeer(t, n)
+		runPresence(t, healthy.Node)
+		hung.Suspend()
+		defer hung.Resume()
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		tracked, err := presence.Track(ctx, "room", "geo", map[string]int{})
+		require.NoError(t, err)
+		defer tracked.Close()
+		var present map[string]any
+		require.NoError(t, presence.List(ctx, "room", &present))
+		require.Contains(t, present, "geo")
+
+		// The entry now waits for the hung node.
+		healthy.Disconnect()
+		synctest.Wait()
+		require.ErrorIs(t, tracked.Update(ctx, map[string]int{}), context.DeadlineExceeded)
+	})
+}
+
+func TestPresenceUsesHiddenNodeOnlyWhileThereIsNoOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.Start(t)
+		presence := open(t, n).Presence("MyAppWeb.Presence")
+		hidden := nodetest.Start(t, func(cfg *node.Config) { cfg.Hidden = true })
+		require.NoError(t, n.Connect(t.Context(), hidden.Name()))
+		console := runPresence(t, hidden)
+		tracked, err := presence.Track(waiting(t), "room", "geo", map[string]int{})
+		require.NoError(t, err)
+		defer tracked.Close()
+		require.Contains(t, console.list("room"), "geo")
+
+		web := runPresence(t, nodetest.NewPeer(t, n).Node)
+		time.Sleep(3 * retryInterval)
+		require.Contains(t, web.list("room"), "geo")
+		m, err := console.holder.Receive(waiting(t))
+		require.NoError(t, err)
+		require.IsType(t, node.Exit{}, m.Body, "the entry has left the hidden node")
+
+		require.NoError(t, tracked.Update(t.Context(), map[string]int{"n": 1}))
+		var present map[string]map[string]int
+		require.NoError(t, presence.List(t.Context(), "room", &present))
+		require.Equal(t, 1, present["geo"]["n"])
+		require.Len(t, console.changed, 1)
+	})
+}
