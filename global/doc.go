@@ -3,7 +3,23 @@
 //	err := global.Register(ctx, n, gen.Atom("geo"), box.PID()) // Elixir: GenServer.call({:global, :geo}, ...)
 //	pid, err := global.Whereis(ctx, n, gen.Atom("stock"))
 //
-// A Go node does not store any names itself. It delegates to a connected Erlang node, so the package also
-// works on a hidden node. When a process is registered, the Erlang nodes connect to its node in order to
-// monitor it.
+// A Go node takes no part in global's protocol. It delegates to the connected Erlang nodes, so the package also works on
+// a hidden node. A hidden Erlang node has names of its own, so it is used only while no visible one is connected.
+//
+// # Lost connections
+//
+// Each Erlang node connects to the Go node to monitor a registered process, and drops the name when that connection
+// fails. So whenever its connections change, the Go node checks its names on all nodes, and registers the missing ones
+// again. Only registering takes global's lock.
+//
+// A Go node that is cut off alone is not told when another process takes its name, and its own process keeps running.
+// After it has reconnected, the other process keeps the name. The Go node checks every second whether the name is free,
+// and then registers it again. A process that must not work without its name can compare [Whereis] with its own pid.
+//
+// # Separate clusters
+//
+// The package treats all visible Erlang nodes as one cluster, even if they aren't connected to each other, because it
+// can't tell separate clusters from a partition or a node that is still booting. A name is registered in all of them, and
+// is taken if it is taken in any. If they have different owners for a name, Whereis prefers the node that has been
+// connected longest, and the Go node doesn't register that name again until the other owner is gone.
 package global

@@ -10,13 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/internal/testkit/testenv"
+	"gonode/node"
 	"gonode/node/nodetest"
 )
 
 func TestMain(m *testing.M) { testenv.Main(m) }
 
-// TestRegister registers names through a Go node that imitates an Erlang node. The integration tests use real
-// Erlang nodes.
 func TestRegister(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
@@ -29,35 +28,18 @@ func TestRegister(t *testing.T) {
 	require.ErrorIs(t, Register(ctx, a, "geo", box.PID()), ErrNoNodes, "a Go node doesn't have the module global")
 	require.Empty(t, a.Stats().Outgoing, "no call has failed")
 
-	server, err := b.Mailbox("global_name_server")
-	require.NoError(t, err)
-	registered := make(chan gen.PID, 10)
-	require.NoError(t, b.Export("global", "register_name_external", func(name string, pid gen.PID) gen.Atom {
-		if name == "taken" {
-			return "no"
-		}
-		registered <- pid
-		return "yes"
-	}))
-	require.NoError(t, b.Export("global", "whereis_name", func(name string) any {
-		if name == "geo" {
-			return server.PID()
-		}
-		return gen.Atom("undefined")
-	}))
-
+	var cluster fakeCluster
+	member := cluster.add(t, b)
+	stock := newProcess(t, b).PID()
+	cluster.register("taken", stock)
 	require.ErrorIs(t, Register(ctx, a, "taken", box.PID()), gen.ErrTaken)
 	require.NoError(t, Register(ctx, a, "geo", box.PID()))
-	pid := <-registered
-	server.Close()
-	require.Eventually(t, func() bool { // recreate the server, as if another Erlang node had come up
-		_, err := b.Mailbox("global_name_server")
-		return err == nil
-	}, 30*time.Second, time.Millisecond)
-	require.Equal(t, pid, <-registered, "it is registered again")
-	pid, err = Whereis(ctx, a, "geo")
+	require.NoError(t, Register(ctx, a, "geo", box.PID()), "the owner may register its name again")
+	require.Equal(t, 1, cluster.lockCount())
+	require.Equal(t, box.PID(), member.whereis("geo"))
+	pid, err := Whereis(ctx, a, "taken")
 	require.NoError(t, err)
-	require.EqualValues(t, b.Name(), pid.Node)
+	require.Equal(t, stock, pid)
 	_, err = Whereis(ctx, a, "nobody")
 	require.ErrorIs(t, err, gen.ErrProcessUnknown)
 }
@@ -65,15 +47,10 @@ func TestRegister(t *testing.T) {
 // A registration has a process of its own, which must exit if the name is refused or the registered process exits.
 func TestRegistrationLeavesNoProcessBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, peer := nodetest.Pair(t)
-		_, err := peer.Node.Mailbox("global_name_server")
-		require.NoError(t, err)
-		require.NoError(t, peer.Node.Export("global", "register_name_external", func(name string, _ gen.PID) gen.Atom {
-			if name == "taken" {
-				return "no"
-			}
-			return "yes"
-		}))
+		n := nodetest.Start(t)
+		var cluster fakeCluster
+		member, _ := cluster.connect(t, n)
+		cluster.register("taken", newProcess(t, member.node).PID())
 		processes := func() []gen.PID {
 			synctest.Wait()
 			pids, err := n.Runtime().ProcessList()
@@ -86,7 +63,161 @@ func TestRegistrationLeavesNoProcessBehind(t *testing.T) {
 		require.NoError(t, err)
 		require.ErrorIs(t, Register(t.Context(), n, "taken", box.PID()), gen.ErrTaken)
 		require.NoError(t, Register(t.Context(), n, "geo", box.PID()))
+		require.NoError(t, Register(t.Context(), n, "geo", box.PID()))
 		box.Close()
 		require.ElementsMatch(t, before, processes())
+		require.NotContains(t, keepers, n)
+	})
+}
+
+func newProcess(t *testing.T, n *node.Node) *node.Mailbox {
+	t.Helper()
+	box, err := n.Mailbox("")
+	require.NoError(t, err)
+	return box
+}
+
+// settleTime is enough simulated time for all retries, and doesn't end at the same moment as one.
+const settleTime = 5*retryInterval + retryInterval/2
+
+func TestNamesAreRestoredWithOneLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		type device struct{ ID int }
+		n := nodetest.Start(t)
+		var cluster fakeCluster
+		_, first := cluster.connect(t, n)
+		member, second := cluster.connect(t, n)
+		pid := newProcess(t, n).PID()
+		for i := range 500 {
+			require.NoError(t, Register(t.Context(), n, device{i}, pid))
+		}
+		time.Sleep(settleTime)
+		require.Equal(t, 500, cluster.lockCount())
+
+		second.Disconnect()
+		time.Sleep(settleTime)
+		require.Zero(t, member.nameCount())
+		second.Reconnect()
+		time.Sleep(settleTime)
+		require.Equal(t, 500, member.nameCount())
+		require.Equal(t, 501, cluster.lockCount())
+
+		first.Disconnect()
+		time.Sleep(settleTime)
+		require.Equal(t, 501, cluster.lockCount(), "the remaining node has all names")
+	})
+}
+
+func TestLostNameIsRestoredOnceItIsFree(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.Start(t)
+		var cluster, booting fakeCluster
+		member, peer := cluster.connect(t, n)
+		pid := newProcess(t, n).PID()
+		require.NoError(t, Register(t.Context(), n, "geo", pid))
+		time.Sleep(settleTime)
+		peer.Disconnect()
+		time.Sleep(settleTime)
+		rival := newProcess(t, member.node)
+		cluster.register("geo", rival.PID())
+		peer.Reconnect()
+		newcomer, _ := booting.connect(t, n)
+		time.Sleep(settleTime)
+		require.Equal(t, rival.PID(), member.whereis("geo"))
+		require.Equal(t, 1, cluster.lockCount()+booting.lockCount(), "waiting takes no locks")
+
+		rival.Close()
+		time.Sleep(settleTime)
+		require.Equal(t, pid, member.whereis("geo"))
+		require.Equal(t, pid, newcomer.whereis("geo"))
+	})
+}
+
+func TestLocalProcessCannotTakeNameDuringReconnect(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.Start(t)
+		var cluster fakeCluster
+		_, peer := cluster.connect(t, n)
+		owner, rival := newProcess(t, n), newProcess(t, n)
+		require.NoError(t, Register(t.Context(), n, "geo", owner.PID()))
+		time.Sleep(settleTime)
+		peer.Disconnect()
+		time.Sleep(settleTime)
+		peer.Delay(time.Millisecond) // so that Register looks before the name is restored
+		peer.Reconnect()
+		require.ErrorIs(t, Register(t.Context(), n, "geo", rival.PID()), gen.ErrTaken)
+
+		time.Sleep(settleTime)
+		owner.Close()
+		time.Sleep(settleTime)
+		require.NoError(t, Register(t.Context(), n, "geo", rival.PID()))
+	})
+}
+
+func TestNameThatAnyNodeKnowsIsFoundAndTaken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.Start(t)
+		var booting, cluster fakeCluster
+		booting.connect(t, n)
+		time.Sleep(time.Second)
+		member, peer := cluster.connect(t, n)
+		owner, rival := newProcess(t, member.node).PID(), newProcess(t, n).PID()
+		cluster.register("stock", owner)
+
+		found, err := Whereis(t.Context(), n, "stock")
+		require.NoError(t, err)
+		require.Equal(t, owner, found)
+		require.ErrorIs(t, Register(t.Context(), n, "stock", rival), gen.ErrTaken)
+
+		peer.Suspend()
+		defer peer.Resume()
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		require.ErrorIs(t, Register(ctx, n, "stock", rival), context.DeadlineExceeded)
+		require.Zero(t, booting.lockCount())
+	})
+}
+
+func TestHealthyNodeAnswersForHungOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.Start(t)
+		var cluster fakeCluster
+		_, hung := cluster.connect(t, n)
+		time.Sleep(time.Second)
+		member, _ := cluster.connect(t, n)
+		owner := newProcess(t, member.node).PID()
+		cluster.register("stock", owner)
+		synctest.Wait()
+		hung.Suspend()
+		defer hung.Resume()
+
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		found, err := Whereis(ctx, n, "stock")
+		require.NoError(t, err)
+		require.Equal(t, owner, found)
+		_, err = Whereis(ctx, n, "nobody")
+		require.ErrorIs(t, err, gen.ErrProcessUnknown)
+		require.NoError(t, Register(ctx, n, "geo", newProcess(t, n).PID()), "the hung node may be a Go node")
+	})
+}
+
+func TestHungNodeOutsideTheClusterDoesNotDelayRestoring(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.Start(t)
+		var cluster, other fakeCluster
+		_, hung := other.connect(t, n)
+		cluster.connect(t, n)
+		member, peer := cluster.connect(t, n)
+		pid := newProcess(t, n).PID()
+		require.NoError(t, Register(t.Context(), n, "geo", pid))
+		time.Sleep(settleTime)
+		hung.Suspend()
+		defer hung.Resume()
+		peer.Disconnect()
+		time.Sleep(settleTime)
+		peer.Reconnect()
+		time.Sleep(settleTime)
+		require.Equal(t, pid, member.whereis("geo"))
 	})
 }

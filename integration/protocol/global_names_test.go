@@ -56,7 +56,18 @@ func testGlobalNames(t *testing.T, c *harness.Cluster, hidden bool) {
 	require.ErrorIs(t, err, gen.ErrProcessUnknown)
 	require.ErrorIs(t, global.Register(harness.Context(t), g, gen.Atom("stock"), box.PID()), gen.ErrTaken)
 
-	// The Erlang node that holds the name for the Go process is killed, but the name stays registered.
+	// A process can have several names, and register them again. No Erlang node links to it.
+	require.NoError(t, global.Register(harness.Context(t), g, gen.Atom("maps"), box.PID()))
+	require.NoError(t, global.Register(harness.Context(t), g, gen.Atom("geo"), box.PID()))
+	harness.Eval(t, b, "true", "global:whereis_name(maps) =:= global:whereis_name(geo)")
+	harness.Eval(t, a, "false", "lists:member(global:whereis_name(geo), element(2, process_info(whereis(global_name_server), links)))")
+
+	// One node loses its connection, and with it the name.
+	require.True(t, g.Disconnect(b.Name()))
+	harness.Connect(t, g, b)
+	requireFound(b, "reconnected")
+
+	// The Erlang node that has registered the name is killed, but the name stays registered.
 	a.Kill()
 	requireFound(b, "again")
 	require.True(t, g.Disconnect(b.Name()))

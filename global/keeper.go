@@ -1,0 +1,152 @@
+package global
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"ergo.services/ergo/gen"
+
+	"gonode/etf"
+	"gonode/events"
+	"gonode/node"
+)
+
+const (
+	retryInterval = time.Second
+	callTimeout   = 10 * time.Second
+)
+
+// A keeper restores the names of one node. It handles them together, so that it needs the cluster's lock only once.
+type keeper struct {
+	node          *node.Node
+	registrations map[etf.Key]*registration
+	wakeup        chan struct{}
+	stop          context.CancelFunc
+}
+
+var (
+	keepersMu sync.Mutex                     // protects keepers and their registrations
+	keepers   = make(map[*node.Node]*keeper) // a node has a keeper while it has registrations
+)
+
+// keep keeps a name registered until its process exits. It replaces an earlier registration of the name.
+func keep(n *node.Node, r *registration) {
+	keepersMu.Lock()
+	k := keepers[n]
+	if k == nil {
+		k = startKeeper(n)
+		keepers[n] = k
+	}
+	replaced := k.registrations[r.key]
+	k.registrations[r.key] = r
+	if !r.isIntact(connectionIDs(n)) {
+		k.wake()
+	}
+	keepersMu.Unlock()
+
+	if replaced != nil {
+		replaced.box.Close()
+	}
+	go func() { // exits when the process exits, the registration is replaced or the node stops
+		r.wait()
+		r.box.Close()
+		k.remove(r)
+	}()
+}
+
+// holder returns the local process that has registered a name, and the connections of its registration.
+func holder(n *node.Node, key etf.Key) (pid gen.PID, connections []uint64, ok bool) {
+	keepersMu.Lock()
+	defer keepersMu.Unlock()
+	k := keepers[n]
+	if k == nil || k.registrations[key] == nil {
+		return gen.PID{}, nil, false
+	}
+	r := k.registrations[key]
+	return r.pid, r.connections, true
+}
+
+func startKeeper(n *node.Node) *keeper {
+	ctx, cancel := context.WithCancel(context.Background())
+	k := &keeper{node: n, registrations: make(map[etf.Key]*registration), wakeup: make(chan struct{}, 1), stop: cancel}
+	go k.run(ctx) // exits when the last registration is removed
+	return k
+}
+
+func (k *keeper) remove(r *registration) {
+	keepersMu.Lock()
+	defer keepersMu.Unlock()
+	if k.registrations[r.key] != r {
+		return
+	}
+	delete(k.registrations, r.key)
+	if len(k.registrations) == 0 {
+		delete(keepers, k.node)
+		k.stop()
+	}
+}
+
+func (k *keeper) wake() {
+	select {
+	case k.wakeup <- struct{}{}:
+	default:
+	}
+}
+
+// run restores names whenever a node connects or disconnects, and retries until all of them are intact.
+func (k *keeper) run(ctx context.Context) {
+	changes := k.node.Events().Subscribe(ctx, events.Notify(k.wake))
+	for {
+		for more := true; more; { // the events only serve to wake the keeper
+			_, more = changes.TryNext()
+		}
+		var retry <-chan time.Time
+		connections := connectionIDs(k.node)
+		if doubtful := k.doubtful(connections); len(doubtful) > 0 {
+			k.restore(ctx, doubtful, connections)
+			retry = time.After(retryInterval)
+		}
+		select {
+		case <-k.wakeup:
+		case <-retry:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// doubtful returns the registrations that some node may lack.
+func (k *keeper) doubtful(connections []uint64) (doubtful []*registration) {
+	keepersMu.Lock()
+	defer keepersMu.Unlock()
+	for _, r := range k.registrations {
+		if !r.isIntact(connections) {
+			doubtful = append(doubtful, r)
+		}
+	}
+	return doubtful
+}
+
+func (r *registration) isIntact(connections []uint64) bool {
+	return r.settled && slices.Equal(r.connections, connections)
+}
+
+// restore registers names wherever they are missing. After an error, they stay doubtful.
+func (k *keeper) restore(ctx context.Context, registrations []*registration, connections []uint64) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	v, err := look(ctx, k.node, registrations)
+	if err != nil {
+		return
+	}
+	if err := v.fill(ctx); err != nil {
+		k.node.Logger().Debug("restoring global names failed", "error", err)
+	}
+	keepersMu.Lock()
+	defer keepersMu.Unlock()
+	for i, r := range registrations {
+		r.connections, r.settled = connections, v.isSettled(i)
+	}
+}
