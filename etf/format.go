@@ -112,10 +112,11 @@ func (p *printer) term(term any, depth int) {
 func (p *printer) other(term any, depth int) {
 	switch v := term.(type) {
 	case gen.PID:
+		num, serial := splitID(v)
 		p.text("<", string(v.Node), ".")
-		p.number(v.ID & math.MaxUint32)
+		p.number(uint64(num))
 		p.text(".")
-		p.number(v.ID >> 32)
+		p.number(uint64(serial))
 		p.text(">")
 	case gen.Ref:
 		p.ref(v)
