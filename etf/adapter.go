@@ -95,7 +95,7 @@ func isOnlyTime(term any, at time.Time) bool {
 
 // hasJSON reports whether t converts itself to and from JSON.
 func hasJSON(t reflect.Type) bool {
-	return t.Implements(jsonMarshalerType) && reflect.PointerTo(t).Implements(jsonUnmarshalerType)
+	return hasJSONMethod(t, jsonMarshalerType) && hasJSONMethod(reflect.PointerTo(t), jsonUnmarshalerType)
 }
 
 // adaptOption adapts a type such as mo.Option[T], which has the method Get() (T, bool) and no exported fields.

@@ -89,10 +89,10 @@ func hasOwnJSON(t reflect.Type) bool {
 	isNamedInJSON := func(f reflect.StructField) bool {
 		name := f.Tag.Get("json")
 		return f.Anonymous && name != "" && name != "-" && isPlainStruct(f.Type) &&
-			reflect.PointerTo(structOf(f.Type)).Implements(jsonMarshalerType)
+			hasJSONMethod(reflect.PointerTo(structOf(f.Type)), jsonMarshalerType)
 	}
-	usesText := p.Implements(textMarshalerType) && send != asText
-	if p.Implements(jsonMarshalerType) || usesText {
+	usesText := hasJSONMethod(p, textMarshalerType) && send != asText
+	if hasJSONMethod(p, jsonMarshalerType) || usesText {
 		return true
 	}
 	return t.Kind() == reflect.Struct && slices.ContainsFunc(reflect.VisibleFields(t), isNamedInJSON)

@@ -14,6 +14,18 @@ var (
 	rawJSONType    = reflect.TypeFor[json.RawMessage]()
 )
 
+// jsonMethod returns the method of t that encoding/json calls in the role of method. Since Go 1.27, that may be a newer one,
+// such as MarshalJSONTo for MarshalJSON. Methods are given as interface types.
+func jsonMethod(t, method reflect.Type) reflect.Type {
+	if newer := successors[method]; newer != nil && t.Implements(newer) {
+		return newer
+	}
+	return method
+}
+
+// hasJSONMethod reports whether t has method, or the newer one that encoding/json calls instead.
+func hasJSONMethod(t, method reflect.Type) bool { return t.Implements(jsonMethod(t, method)) }
+
 // encodeJSONNumber appends a json.Number. A number without a fraction or exponent becomes an integer. Any other number
 // becomes a float, or a Decimal if a float would lose digits.
 func encodeJSONNumber(e *Encoder, dst []byte, v reflect.Value, depth int) ([]byte, error) {

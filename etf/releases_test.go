@@ -397,6 +397,10 @@ func (c conversion) digest() string {
 	return fmt.Sprintf("%06x", crc32.ChecksumIEEE([]byte(c.result))>>8)
 }
 
+// stableNames removes what varies from the names of types. Those of generic types contain the module path, which changes when
+// the repository is published. Since Go 1.27, json.RawMessage is an alias.
+var stableNames = strings.NewReplacer(reflect.TypeFor[etf.Tuple]().PkgPath(), "etf", "jsontext.Value", "json.RawMessage")
+
 // convertSamples generates random types, and encodes a value and decodes a term for each. The seed is fixed so that the
 // results can be compared with testdata/releases. The checksum changes if the types or the terms to decode change.
 func convertSamples(t *testing.T) (conversions []conversion, checksum string) {
@@ -419,8 +423,7 @@ func convertSamples(t *testing.T) (conversions []conversion, checksum string) {
 		require.NoError(t, err)
 		err = etf.Convert(term, target.Interface())
 		conversions = append(conversions, conversion{fmt.Sprint("decoding ", text, " into ", sample.typ), dump(target), s.marks, err})
-		// The names of generic types contain the module path, which changes when the repository is published.
-		fmt.Fprint(inputs, strings.ReplaceAll(sample.typ.String(), reflect.TypeFor[etf.Tuple]().PkgPath(), "etf"), text)
+		fmt.Fprint(inputs, stableNames.Replace(sample.typ.String()), text)
 	}
 	return conversions, fmt.Sprint(inputs.Sum32())
 }

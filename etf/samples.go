@@ -35,10 +35,22 @@ var (
 	}
 )
 
-func (f format) write(v reflect.Value) (any, error) { return call(v, f.writer) }
+// methodsOf returns the methods with which the pointer type p would write and read the format. It may lack them.
+func (f format) methodsOf(p reflect.Type) (writer, reader reflect.Type) {
+	if f == jsonFormat {
+		return jsonMethod(p, f.writer), jsonMethod(p, f.reader)
+	}
+	return f.writer, f.reader
+}
+
+func (f format) write(v reflect.Value) (any, error) {
+	writer, _ := f.methodsOf(v.Addr().Type())
+	return call(v, writer)
+}
 
 func (f format) read(v reflect.Value, data any) error {
-	_, err := call(v, f.reader, reflect.ValueOf(data))
+	_, reader := f.methodsOf(v.Addr().Type())
+	_, err := call(v, reader, reflect.ValueOf(data))
 	return err
 }
 
@@ -48,10 +60,18 @@ func call(v reflect.Value, method reflect.Type, args ...reflect.Value) (result a
 	if !v.Addr().Type().Implements(method) {
 		return nil, errors.ErrUnsupported
 	}
-	err = safe.Recover(func() error {
+	err = safe.Recover(func() (err error) {
+		// Only encoding/json may call MarshalJSONTo and UnmarshalJSONFrom.
+		switch method {
+		case successors[jsonMarshalerType]:
+			result, err = json.Marshal(v.Addr().Interface())
+			return err
+		case successors[jsonUnmarshalerType]:
+			return json.Unmarshal(args[0].Bytes(), v.Addr().Interface())
+		}
 		out := v.Addr().Convert(method).Method(0).Call(args)
 		result = out[0].Interface()
-		err, _ := out[len(out)-1].Interface().(error)
+		err, _ = out[len(out)-1].Interface().(error)
 		return err
 	})
 	return result, err
@@ -60,8 +80,11 @@ func call(v reflect.Value, method reflect.Type, args ...reflect.Value) (result a
 // hasOwnFormat reports whether t has a method that reads or writes its value in another format.
 func hasOwnFormat(t reflect.Type) bool {
 	p := reflect.PointerTo(t)
-	return isContainerColumn(t) || isProtoMessage(t) ||
-		slices.ContainsFunc(formats, func(f format) bool { return p.Implements(f.writer) || p.Implements(f.reader) })
+	hasEitherMethod := func(f format) bool {
+		writer, reader := f.methodsOf(p)
+		return p.Implements(writer) || p.Implements(reader)
+	}
+	return isContainerColumn(t) || isProtoMessage(t) || slices.ContainsFunc(formats, hasEitherMethod)
 }
 
 // traits holds what was learned about a struct type by calling its methods on samples. The zero value describes a plain struct.
@@ -141,7 +164,7 @@ func (info *structInfo) findData(tr *traits) {
 	if len(tr.suspects) == 0 {
 		return
 	}
-	if most != rejected || reflect.PointerTo(info.typ).Implements(jsonUnmarshalerType) {
+	if most != rejected || hasJSONMethod(reflect.PointerTo(info.typ), jsonUnmarshalerType) {
 		tr.addJSONKeys(info.typ)
 	}
 }
@@ -246,8 +269,9 @@ const (
 func formatsOf(t reflect.Type) (usable []format) {
 	p := reflect.PointerTo(t)
 	for _, f := range formats {
-		isForDisplay := f == jsonFormat && !p.Implements(f.reader) // the JSON can't be read back
-		if p.Implements(f.writer) && !isForDisplay && !hasResource(t) {
+		writer, reader := f.methodsOf(p)
+		isForDisplay := f == jsonFormat && !p.Implements(reader) // the JSON can't be read back
+		if p.Implements(writer) && !isForDisplay && !hasResource(t) {
 			usable = append(usable, f)
 		}
 	}
@@ -302,8 +326,10 @@ func newSample(t reflect.Type, index []int, fillOthers bool) reflect.Value {
 // isNullSample reports whether a new value of type t is NULL after prepare has modified it. To find out, it calls the Value
 // method, or MarshalJSON if there is none.
 func isNullSample(t reflect.Type, prepare func(reflect.Value)) bool {
+	p := reflect.PointerTo(t)
 	for _, f := range []format{sqlFormat, jsonFormat} {
-		if !encodesItself(reflect.PointerTo(t), f.writer) || hasResource(t) {
+		writer, _ := f.methodsOf(p)
+		if !encodesItself(p, writer) || hasResource(t) {
 			continue
 		}
 		v := reflect.New(t).Elem()

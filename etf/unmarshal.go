@@ -575,7 +575,7 @@ func isJSONObject(t reflect.Type) bool {
 // nullableMap is like nullable, but if the map type has an UnmarshalJSON method, nil is decoded by calling that method with
 // "null". This lets the type distinguish null from a missing value.
 func nullableMap(t reflect.Type, decode decodeFunc) decodeFunc {
-	if !reflect.PointerTo(t).Implements(jsonUnmarshalerType) {
+	if !hasJSONMethod(reflect.PointerTo(t), jsonUnmarshalerType) {
 		return nullable(decode)
 	}
 	return func(r *Reader, v reflect.Value) error {
