@@ -163,8 +163,8 @@ func parseJSON(text string) ([]strategy.Node, error) {
 		return nodes, nil
 	}
 	offset := dec.InputOffset()
-	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		offset = max(offset, syntax.Offset)
+	if _, isSyntax := errors.AsType[*json.SyntaxError](err); isSyntax || err == errAfterArray {
+		offset = syntaxErrorOffset(text)
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		offset = int64(len(text))
@@ -173,6 +173,18 @@ func parseJSON(text string) ([]strategy.Node, error) {
 	problem := strings.TrimPrefix(err.Error(), "json: ")
 	return nil, &input.LineError{Line: input.LineAt(text, int(offset)), Problem: problem}
 }
+
+// syntaxErrorOffset returns the offset of the first byte that isn't valid JSON, or else the length of text. The offsets that a
+// json.Decoder reports for such errors depend on the Go release.
+func syntaxErrorOffset(text string) int64 {
+	err := json.Unmarshal([]byte(text), new(json.RawMessage))
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok && syntax.Offset < int64(len(text)) {
+		return syntax.Offset - 1 // Offset includes the invalid byte
+	}
+	return int64(len(text))
+}
+
+var errAfterArray = errors.New("unexpected data after the end of the array")
 
 func decode(dec *json.Decoder) ([]strategy.Node, error) {
 	first, err := dec.Token()
@@ -201,7 +213,7 @@ func decode(dec *json.Decoder) ([]strategy.Node, error) {
 		return nil, err
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("unexpected data after the end of the array")
+		return nil, errAfterArray
 	}
 	return nodes, nil
 }

@@ -112,7 +112,11 @@ func TestParseErrors(t *testing.T) {
 		"JSON cut in name": {"[\"a@h", 1, "unexpected end"},
 		"more than JSON":   {"[\"a@h\"]\n]", 2, "end"},
 		"two arrays":       {"[\"a@h\"]\n[]", 2, "unexpected data after"},
-		"comma missing":    {"[\"a@h\"\n\"b@h\"]", 2, "comma"},
+		"comma missing":    {"[\"a@h\"\n\"b@h\"]", 2, "after array element"},
+		"quote missing":    {"[\n\"a@h\",\n\"b@h\n]", 3, "in string"},
+		"colon missing":    {"[\n\"a@h\",\n{\n\"name\"\n\"b@h\"\n}\n]", 5, "after object key"},
+		"extra comma":      {"[\n\"a@h\",\n,\n\"b@h\"]", 3, "invalid character ','"},
+		"text after JSON":  {"[\"a@h\"]\n\nb@h\n", 3, "unexpected data after"},
 		"null":             {"[null]", 1, "want a name"},
 		"no name":          {"[{}]", 1, "missing @host"},
 	} {

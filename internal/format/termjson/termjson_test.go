@@ -67,7 +67,6 @@ func TestParseAtoms(t *testing.T) {
 func TestParseErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		``:                          "unexpected EOF",
-		`[1`:                        "unexpected EOF",
 		`1 2`:                       "unexpected text",
 		`{"a":1,"a":2}`:             `duplicate name "a"`,
 		`{"$atom":1}`:               "$atom needs a string",
@@ -83,6 +82,9 @@ func TestParseErrors(t *testing.T) {
 		_, err := Parse([]byte(text))
 		require.ErrorContains(t, err, want, "%.40s", text)
 	}
+	_, err := Parse([]byte(`[1`))
+	require.Error(t, err)
+	require.Regexp(t, `at byte 2: unexpected (EOF|end of JSON input)$`, err.Error()) // Go 1.27 has reworded this error
 }
 
 // FuzzParse checks that Parse never panics, and that terms remain the same when they are encoded and parsed again.
