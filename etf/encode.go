@@ -88,7 +88,7 @@ func (e *Encoder) append(dst []byte, term any, depth int) ([]byte, error) {
 	if a, ok := term.(gen.Atom); ok { // the most frequent type
 		return e.AppendAtom(dst, a)
 	}
-	if depth == 0 {
+	if depth <= 0 {
 		return dst, valueErrorf(tooDeep)
 	}
 	switch v := term.(type) {

@@ -226,7 +226,7 @@ func newPointerEncoder(t reflect.Type) encodeFunc {
 		if v.IsNil() {
 			return e.append(dst, nil, depth)
 		}
-		if depth == 0 {
+		if depth <= 0 {
 			return dst, valueErrorf(tooDeep)
 		}
 		return elem()(e, dst, v.Elem(), depth-1)
@@ -248,7 +248,7 @@ func newSliceEncoder(t reflect.Type) encodeFunc {
 		if n == 0 {
 			return append(dst, tagNil), nil
 		}
-		if depth == 0 {
+		if depth <= 0 {
 			return dst, valueErrorf(tooDeep)
 		}
 		dst = binary.BigEndian.AppendUint32(append(dst, tagList), uint32(n))
@@ -275,7 +275,7 @@ func newMapEncoder(t reflect.Type) encodeFunc {
 		key = planOf(t.Key()).newEncoder(t.Key()) // skip the JSON filter, since MarshalJSON isn't used for keys
 	}
 	return func(e *Encoder, dst []byte, v reflect.Value, depth int) (_ []byte, err error) {
-		if depth == 0 {
+		if depth <= 0 {
 			return dst, valueErrorf(tooDeep)
 		}
 		keys := sortedKeys(v)

@@ -43,6 +43,9 @@ func newMethodEncoder(t reflect.Type) encodeFunc {
 }
 
 func (e *Encoder) marshaler(dst []byte, m Marshaler, depth int) ([]byte, error) {
+	if depth <= 0 {
+		return dst, valueErrorf(tooDeep)
+	}
 	v, err := callMarshaler(m)
 	if err != nil {
 		return dst, err

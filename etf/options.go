@@ -356,6 +356,9 @@ func encodeKeywords(e *Encoder, dst []byte, v reflect.Value, depth int) ([]byte,
 	if !v.IsValid() {
 		return e.append(dst, nil, depth)
 	}
+	if depth <= 0 {
+		return dst, valueErrorf(tooDeep)
+	}
 	switch p := planOf(v.Type()); {
 	case p.send == byMethod, p.send == byAdapter && isOpaqueMessage(v.Type()):
 		return encodeOwnKeywords(e, dst, v, depth)
@@ -396,5 +399,5 @@ func encodeStructKeywords(e *Encoder, dst []byte, v reflect.Value, depth int) ([
 		return dst, err
 	}
 	keywords := structInfo{fields: info.fields, rest: info.rest, isKeywords: true}
-	return keywords.appendMap(e, dst, v, depth)
+	return keywords.appendMap(e, dst, v, depth-1)
 }
