@@ -11,10 +11,13 @@ func CheckType(t reflect.Type) error {
 
 // CheckMarshal returns a *ValueError if [Marshal] could fail for some values of type t because of their type. In
 // addition to the problems that [CheckType] finds, it reports structs that may keep data in unexported fields,
-// regardless of whether Marshal rejects such a struct or omits those fields. The type may still be usable, so a service
-// only logs this error when it starts.
+// regardless of whether Marshal rejects such a struct or omits those fields. It also reports fields that are omitted
+// because of how a struct is embedded. The type may still be usable, so a service only logs this error when it starts.
 func CheckMarshal(t reflect.Type) error {
 	return walkType(t, func(t reflect.Type) (bool, error) {
+		if planOf(t).send == byMethod {
+			return false, checkPromoted(t, marshalerType)
+		}
 		if !isMarshaledByParts(t) {
 			return false, nil
 		}
@@ -32,7 +35,9 @@ func CheckUnmarshal(t reflect.Type) error {
 				return false, valueErrorf("no term fits the interface %v; use a concrete type", t)
 			}
 			return false, nil
-		case byMethod, asBuiltin, asText:
+		case byMethod:
+			return false, checkPromoted(t, unmarshalerType)
+		case asBuiltin, asText:
 			return false, nil
 		}
 		return true, checkUnexported(t)
@@ -44,8 +49,34 @@ func checkUnexported(t reflect.Type) error {
 	if t.Kind() != reflect.Struct || planOf(t).inner != nil {
 		return nil
 	}
-	if info, err := structInfoOf(t); err == nil && len(info.unexported) > 0 {
+	info, err := structInfoOf(t)
+	switch {
+	case err != nil: // the walk reports it next
+		return nil
+	case len(info.unexported) > 0:
 		return unexportedError(t, "may keep")
+	case info.skipped != nil:
+		return valueErrorf(`%v omits the embedded %v, which is unexported; make it an exported field, or tag it etf:"-"`,
+			t, info.skipped)
+	}
+	return nil
+}
+
+// checkPromoted returns an error if t, which is converted by method, gets that method from an embedded type and has other
+// fields, which the method can't see.
+func checkPromoted(t, method reflect.Type) error {
+	s, name := structOf(t), method.Method(0).Name
+	if s == nil || hasSourceOf(s, name) {
+		return nil
+	}
+	for f := range s.Fields() {
+		if promotes(f, method) || f.Tag.Get("etf") == "-" {
+			continue
+		}
+		if f.IsExported() || embedsData(f) {
+			return valueErrorf(`%v omits %s, because it uses the %s method of an embedded type; `+
+				`give the embedded field a name, or tag %[2]s etf:"-"`, s, f.Name, name)
+		}
 	}
 	return nil
 }

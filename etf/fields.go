@@ -32,6 +32,7 @@ type structInfo struct {
 	isValue      bool // the type represents a single value, so reject maps that match none of its fields
 	isExtendable bool // a protobuf message that may have extensions
 	unexported   []unexportedField
+	skipped      reflect.Type           // an unexported embedded struct that is neither flattened nor tagged "-"; may be nil
 	knownTraits  atomic.Pointer[traits] // cached result of info.traits
 	examinations atomic.Int32           // number of info.traits calls in progress, to detect recursion
 	comparisons  atomic.Int32           // the same for info.needsUnexported
@@ -150,6 +151,8 @@ func (info *structInfo) collect(t reflect.Type, index []int, notInJSON bool, ope
 			err = info.collect(structOf(f.Type), at, notInJSON, open)
 		case f.IsExported():
 			err = info.collectField(t, f, at, notInJSON)
+		case embedsData(f):
+			info.skipped = f.Type
 		}
 		if err != nil {
 			return err
@@ -313,6 +316,12 @@ func isPlainStruct(t reflect.Type) bool {
 
 // isFlattened reports whether f is an embedded struct whose fields count as those of the outer struct.
 func isFlattened(f reflect.StructField) bool { return f.Anonymous && isPlainStruct(f.Type) }
+
+// embedsData reports whether f is an embedded struct that is neither empty nor a lock.
+func embedsData(f reflect.StructField) bool {
+	s := structOf(f.Type)
+	return f.Anonymous && s != nil && s.Size() > 0 && !isLock(f.Type)
+}
 
 // snakeCase converts a Go name to the style of Erlang and Elixir, such as HTTPPort to http_port and UserIDs to
 // user_ids.
