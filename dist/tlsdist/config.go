@@ -217,18 +217,28 @@ func (c Config) options(read func(string) ([]byte, error)) (client, server optio
 		return client, server, errors.New("configure either an options file or certificate, key and CA files, but not both")
 	}
 	client, server, err = c.Like.defaultRoles(c.OptFile != "")
-	if err != nil || c.OptFile == "" {
+	if err != nil {
 		return client, server, err
 	}
-	text, err := read(c.OptFile)
-	if err == nil {
-		client, server, err = addOptions(text, client, server)
+	if c.OptFile != "" {
+		text, err := read(c.OptFile)
+		if err == nil {
+			client, server, err = addOptions(text, client, server)
+		}
+		if err != nil {
+			return client, server, fmt.Errorf("%s: %w", c.OptFile, err)
+		}
 	}
-	if err != nil {
-		err = fmt.Errorf("%s: %w", c.OptFile, err)
+	c.Like.completeServer(&server)
+	if server.required && !server.verify {
+		return client, server, fmt.Errorf("%s: %w", cmp.Or(c.OptFile, "-ssl_dist_opt"), ErrNoVerifyPeer)
 	}
-	return client, server, err
+	return client, server, nil
 }
+
+// ErrNoVerifyPeer is wrapped by the error for server options that require a certificate, but don't request one. An Erlang
+// node with these options accepts no connections.
+var ErrNoVerifyPeer = errors.New("the server option fail_if_no_peer_cert needs verify_peer: add {verify, verify_peer} to the server options")
 
 // isEncrypted reports whether a PEM file has a private key that needs a password.
 func isEncrypted(data []byte) bool {

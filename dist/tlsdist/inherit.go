@@ -36,9 +36,6 @@ func (e *ErlangNode) defaultRoles(hasFile bool) (client, server options, err err
 	}
 	if e.BeforeOTP26 {
 		client.verify = false
-	} else {
-		server.required = true
-		server.requiredIsSet = true
 	}
 	if len(e.Options)%2 != 0 {
 		return client, server, errors.New("-ssl_dist_opt: an option has no value")
@@ -55,6 +52,15 @@ func (e *ErlangNode) defaultRoles(hasFile bool) (client, server options, err err
 		}
 	}
 	return client, server, nil
+}
+
+// completeServer sets the default of fail_if_no_peer_cert, which follows the other options since OTP 26.
+func (e *ErlangNode) completeServer(server *options) {
+	if e == nil || e.BeforeOTP26 || server.requiredIsSet {
+		return
+	}
+	server.required = server.verify
+	server.requiredIsSet = true
 }
 
 // setWord stores an option whose value is a word on erl's command line.

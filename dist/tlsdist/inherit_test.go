@@ -38,6 +38,17 @@ func TestOptionsOfErlangNode(t *testing.T) {
 			client: options{depth: 10},
 			server: options{certfile: "a", depth: 10},
 		},
+		{
+			name: "no certificate is required by default without verify_peer", words: "server_certfile a",
+			client: options{verify: true, depth: 10},
+			server: options{certfile: "a", requiredIsSet: true, depth: 10},
+		},
+		{
+			name: "the file adds verify_peer", words: "server_fail_if_no_peer_cert true", file: `[{server, [{verify, verify_peer}]}].`,
+			client: options{verify: true, depth: 10},
+			server: options{verify: true, required: true, requiredIsSet: true, depth: 10},
+		},
+		{name: "no verify_peer", words: "server_fail_if_no_peer_cert true", err: "-ssl_dist_opt: " + ErrNoVerifyPeer.Error()},
 		{name: "unsupported", words: "server_crl_check true", err: "-ssl_dist_opt server_crl_check: unsupported option"},
 		{name: "no value", words: "server_certfile", err: "-ssl_dist_opt: an option has no value"},
 	}

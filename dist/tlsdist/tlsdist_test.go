@@ -213,6 +213,8 @@ func TestParsesErlangOptionsFile(t *testing.T) {
 		{`[{client, [{versions, []}]}]`, "want a list"},
 		{`[{client, [{depth, many}]}]`, "client option depth"},
 		{`[{client, [{ciphers, all}]}]`, "want a list such as"},
+		{`[{server, [{fail_if_no_peer_cert, true}]}]`, "add {verify, verify_peer}"},
+		{`[{server, [{verify, verify_none}, {fail_if_no_peer_cert, true}]}]`, "add {verify, verify_peer}"},
 		{`[{client, []}]`, "no CA file"},
 		{`[{client, []}]`, "use {verify, verify_none}"},
 	} {
