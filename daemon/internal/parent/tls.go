@@ -20,11 +20,9 @@ import (
 // inheritTLS gives the node its parent's TLS options, unless the program has its own. If the node can't honor them, it
 // is isolated, because it would otherwise admit nodes that its parent refuses.
 func (p *Parent) inheritTLS(cfg *node.Config) {
-	if !strings.Contains(p.flags.first("-proto_dist"), "tls") {
-		return
-	}
 	optfile := p.flags.first("-ssl_dist_optfile")
-	if hasOwnTLS(cfg.TLS, optfile) {
+	if !p.flags.useTLS() || hasOwnTLS(cfg.TLS, optfile) {
+		checkOwnTLS(cfg)
 		return
 	}
 	cfg.TLS.OptFile = optfile
@@ -39,6 +37,27 @@ func (p *Parent) inheritTLS(cfg *node.Config) {
 	cmp.Or(cfg.Logger, slog.Default()).Warn("can't use the parent's TLS options; connecting only to the parent", "error", err,
 		"hint", "in the child's env option, set GONODE_TLS_OPTFILE to a separate file with options that gonode supports")
 	isolate(cfg)
+}
+
+// useTLS reports whether a node with these flags uses TLS. A custom protocol may wrap inet_tls_dist under any name, so its
+// TLS flags decide. Erlang's TCP protocols ignore those flags.
+func (f erlFlags) useTLS() bool {
+	protocol := f.first("-proto_dist")
+	switch protocol {
+	case "", "inet_tcp", "inet6_tcp":
+		return false
+	}
+	hasOptions := f.first("-ssl_dist_optfile") != "" || f.first("-ssl_dist_opt") != ""
+	return hasOptions || strings.Contains(protocol, "tls")
+}
+
+// checkOwnTLS isolates a node whose own options file would make an Erlang node refuse all peers. Like that node, it still
+// starts. Other errors in the file fail the start.
+func checkOwnTLS(cfg *node.Config) {
+	if _, err := tlsdist.New(cfg.TLS, cfg.Name, nil); errors.Is(err, tlsdist.ErrNoVerifyPeer) {
+		cmp.Or(cfg.Logger, slog.Default()).Warn("can't use the TLS options; connecting only to the parent", "error", err)
+		isolate(cfg)
+	}
 }
 
 // mayBeRotating reports whether an error can occur while certificate files are being replaced.
@@ -69,7 +88,7 @@ func isBeforeOTP26(bindir string) bool {
 	return err == nil && erts < ertsOfOTP26
 }
 
-var errIsolated = errors.New("this program connects only to its parent, because it can't use the parent's TLS options")
+var errIsolated = errors.New("this program connects only to its parent, because it can't use the TLS options")
 
 // isolate keeps the node from accepting and opening connections. routeOverLoopback then adds the one to the parent.
 func isolate(cfg *node.Config) {
