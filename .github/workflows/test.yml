@@ -14,6 +14,7 @@ permissions:
 
 env:
   GO_VERSION: 1.26.x # the latest patch release; go.mod names the oldest one
+  LATEST_GO_VERSION: 1.27.x
 
 jobs:
   test:
@@ -32,6 +33,22 @@ jobs:
       - run: make lint
       - run: make test
       - run: sudo --preserve-env=HOME,GONODE_TEST_SEED env "PATH=$PATH" make test-ci
+
+  # New users install the latest Go release.
+  latest-go:
+    if: github.event_name != 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    env:
+      GONODE_TEST_SEED: 1
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version: ${{ env.LATEST_GO_VERSION }}
+          check-latest: true
+          cache-dependency-path: "**/go.sum"
+      - run: make test
 
   # gonode has not been tested on these systems, so this job neither runs for a push nor fails the workflow.
   platforms:
