@@ -201,7 +201,11 @@ defmodule Shop.Stock.Gonode.Transport do
   end
 
   defp deliver(server, %{repeat: repeat} = call) do
-    {:reply, GenServer.call(server, call.request, Deadline.remaining(call.deadline))}
+    request = fn -> GenServer.call(server, call.request, Deadline.remaining(call.deadline)) end
+
+    if call.has_alternatives,
+      do: {:reply, Servers.ping_if_killed(call.client, server, request)},
+      else: {:reply, request.()}
   catch
     :exit, {:noproc, _} ->
       Servers.mark_unavailable(call.client, server)
@@ -330,6 +334,18 @@ defmodule Shop.Stock.Gonode.Servers do
   @spec start_ping(Settings.client(), t()) :: :ok
   def start_ping(client, server), do: start_ping(client, node_of(server), @ping_wait)
 
+  @spec ping_if_killed(Settings.client(), t(), (-> result)) :: result when result: var
+  def ping_if_killed(client, server, fun) do
+    caller = self()
+    observer = spawn(fn -> observe_caller(client, server, caller) end)
+
+    try do
+      fun.()
+    after
+      send(observer, :done)
+    end
+  end
+
   @spec responds?(Settings.client(), t(), Deadline.t()) :: boolean()
   def responds?(client, server, deadline) do
     with pid when is_pid(pid) <- Process.whereis(ping(client, node_of(server))),
@@ -364,6 +380,15 @@ defmodule Shop.Stock.Gonode.Servers do
     case GenServer.whereis(server) do
       nil -> "no process is registered under this name"
       found -> diagnose_node(client, node_of(found))
+    end
+  end
+
+  defp observe_caller(client, server, caller) do
+    ref = Process.monitor(caller)
+
+    receive do
+      :done -> :ok
+      {:DOWN, ^ref, _, _, _} -> start_ping(client, server)
     end
   end
 

@@ -140,6 +140,19 @@ defmodule Gonode.ServersTest do
     eventually(fn -> call([first, second]) == :first end)
   end
 
+  test "a frozen node is avoided after a caller is killed", context do
+    [first, second] = both(context)
+    freeze(context.first)
+    task = Task.async(fn -> call([first, second], :infinity) end)
+    eventually(fn -> Process.info(task.pid, :monitors) == {:monitors, [process: first]} end)
+    Task.shutdown(task, :brutal_kill)
+    eventually(fn -> Process.whereis(Module.concat([Stock, "Ping", context.first.node])) end)
+    assert call([first, second]) == :second
+
+    resume(context.first)
+    eventually(fn -> call([first, second]) == :first end)
+  end
+
   test "a caller that waits for a ping tells a response from a disconnect", context do
     [first, _second] = both(context)
 

@@ -7,8 +7,9 @@ defmodule Gonode.Servers do
   there, and exits with it. A Go node that shuts down stops its services first, and stays
   connected until the calls that were already on their way have been refused.
 
-  A node that hangs or has lost power stays connected for about a minute. After a timeout, a
-  process therefore pings the node, and the other servers are used for as long as it waits.
+  A node that hangs or has lost power stays connected for about a minute. When a call times
+  out or its caller is killed, a process therefore pings the node, and the other servers are used
+  for as long as it waits.
 
   The connection to such a node may also fill up. Erlang then suspends every process that sends a
   message, a monitor or an exit signal to the node, and no timeout ends that wait.
@@ -88,6 +89,23 @@ defmodule Gonode.Servers do
   def start_ping(client, server), do: start_ping(client, node_of(server), @ping_wait)
 
   @doc """
+  Runs `fun`, and pings the node of a server if the calling process exits in the meantime.
+
+  A task is often killed just before its call would time out, so it can't start the ping itself.
+  """
+  @spec ping_if_killed(Settings.client(), t(), (-> result)) :: result when result: var
+  def ping_if_killed(client, server, fun) do
+    caller = self()
+    observer = spawn(fn -> observe_caller(client, server, caller) end)
+
+    try do
+      fun.()
+    after
+      send(observer, :done)
+    end
+  end
+
+  @doc """
   Returns false if the node of a server has not responded to its latest ping.
 
   If that ping is recent, this waits for it, but leaves half of the time for other servers.
@@ -133,6 +151,15 @@ defmodule Gonode.Servers do
     case GenServer.whereis(server) do
       nil -> "no process is registered under this name"
       found -> diagnose_node(client, node_of(found))
+    end
+  end
+
+  defp observe_caller(client, server, caller) do
+    ref = Process.monitor(caller)
+
+    receive do
+      :done -> :ok
+      {:DOWN, ^ref, _, _, _} -> start_ping(client, server)
     end
   end
 

@@ -106,7 +106,11 @@ defmodule Gonode.Transport do
   end
 
   defp deliver(server, %{repeat: repeat} = call) do
-    {:reply, GenServer.call(server, call.request, Deadline.remaining(call.deadline))}
+    request = fn -> GenServer.call(server, call.request, Deadline.remaining(call.deadline)) end
+
+    if call.has_alternatives,
+      do: {:reply, Servers.ping_if_killed(call.client, server, request)},
+      else: {:reply, request.()}
   catch
     :exit, {:noproc, _} ->
       Servers.mark_unavailable(call.client, server)
