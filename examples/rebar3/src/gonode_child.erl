@@ -432,12 +432,35 @@ cluster_port() ->
         {ok, Port} -> [{"GONODE_PARENT_PORT", integer_to_list(Port)}]
     end.
 
+%% The program listens on the same interface as this node.
 interface() ->
-    case application:get_env(kernel, inet_dist_use_interface) of
-        {ok, IP} when tuple_size(IP) =:= 4 -> [{"GONODE_LISTEN", inet:ntoa(IP) ++ ":0"}];
-        {ok, IP} when tuple_size(IP) =:= 8 -> [{"GONODE_LISTEN", "[" ++ inet:ntoa(IP) ++ "]:0"}];
+    Options = application:get_env(kernel, inet_dist_listen_options, []),
+    Default = lists:foldl(fun bound_address/2, any, Options),
+    case to_ip(application:get_env(kernel, inet_dist_use_interface, Default)) of
+        IP when tuple_size(IP) =:= 4 -> [{"GONODE_LISTEN", inet:ntoa(IP) ++ ":0"}];
+        IP when tuple_size(IP) =:= 8 -> [{"GONODE_LISTEN", "[" ++ inet:ntoa(IP) ++ "]:0"}];
         _ -> []
     end.
+
+%% As in gen_tcp, the last option with an address wins. A wildcard doesn't limit the program.
+bound_address({Name, Address}, _Earlier) when Name =:= ip; Name =:= ifaddr ->
+    case to_ip(Address) of
+        {0, 0, 0, 0} -> any;
+        {0, 0, 0, 0, 0, 0, 0, 0} -> any;
+        IP -> IP
+    end;
+bound_address(_Other, Earlier) ->
+    Earlier.
+
+to_ip(#{addr := Address}) ->
+    to_ip(Address);
+to_ip(loopback) ->
+    case init:get_argument(proto_dist) of
+        {ok, [["inet6" ++ _ | _] | _]} -> {0, 0, 0, 0, 0, 0, 0, 1};
+        _ -> {127, 0, 0, 1}
+    end;
+to_ip(Address) ->
+    Address.
 
 tick_time() ->
     case net_kernel:get_net_ticktime() of

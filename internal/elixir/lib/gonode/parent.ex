@@ -110,12 +110,26 @@ defmodule Gonode.Parent do
 
   # The program listens on the same interface as this node.
   defp listen_address(protocol) do
-    case Application.get_env(:kernel, :inet_dist_use_interface) do
+    options = Application.get_env(:kernel, :inet_dist_listen_options, [])
+    default = Enum.reduce(options, :any, &bound_address/2)
+
+    case to_ip(Application.get_env(:kernel, :inet_dist_use_interface, default)) do
+      :loopback -> if protocol =~ "inet6", do: "[::1]:0", else: "127.0.0.1:0"
       ip when tuple_size(ip) == 4 -> "#{:inet.ntoa(ip)}:0"
       ip when tuple_size(ip) == 8 -> "[#{:inet.ntoa(ip)}]:0"
       _ -> protocol =~ "inet6" && String.ends_with?("#{node()}", "@localhost") && "[::1]:0"
     end
   end
+
+  # As in :gen_tcp, the last option with an address wins. A wildcard doesn't limit the program.
+  defp bound_address({name, address}, _earlier) when name in [:ip, :ifaddr] do
+    if to_ip(address) in [{0, 0, 0, 0}, {0, 0, 0, 0, 0, 0, 0, 0}], do: :any, else: address
+  end
+
+  defp bound_address(_other, earlier), do: earlier
+
+  defp to_ip(%{addr: address}), do: address
+  defp to_ip(address), do: address
 
   defp argument(name) do
     case :init.get_argument(name) do

@@ -50,7 +50,7 @@ defmodule Gonode.Service do
     * The program's node is named after this one, the application and the program, such as
       `web1_shop_stock@host` for `web1@host`, or `shop_stock@host` for `shop@host`.
 
-    * The program gets this node's cookie, epmd port, tick time, `inet_dist_use_interface` and
+    * The program gets this node's cookie, epmd port, tick time, listening address and
       TLS options. It registers with epmd only if this node is registered, and finds other nodes
       with this node's `-epmd_module`.
 
