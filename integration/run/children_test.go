@@ -41,12 +41,17 @@ var childSituations = []struct {
 	name string
 	test func(t *testing.T, f *family)
 	inGo bool // the Go side handles it, so it works with a released module too
+
+	onlyErlang bool // the unit tests of the Elixir library cover it
 }{
 	{name: "TLS flags", test: testChildWithTLSFlags, inGo: true},
 	{name: "TLS file and flags", test: testChildWithTLSFileAndFlags, inGo: true},
 	{name: "unsupported TLS option", test: testChildWithUnsupportedTLS, inGo: true},
 	{name: "epmd module", test: testChildWithEPMDModule, inGo: true},
+	{name: "listen options", test: childListensOnLoopback("inet_dist_listen_options, [{ip, {127,0,0,1}}]")},
+	{name: "loopback interface", test: childListensOnLoopback("inet_dist_use_interface, loopback")},
 	{name: "moved application", test: testChildOfMovedApplication},
+	{name: "panic without a burst", test: testChildPanicsWithoutBurst, onlyErlang: true},
 	{name: "panic after a burst", test: testChildPanicsAfterBurst},
 	{name: "missing loader", test: childFailsToStart("#!/missing/loader\n", "CGO_ENABLED=0")},
 	{name: "another platform", test: childFailsToStart("\x7fELF of another platform", "GOARCH")},
@@ -67,6 +72,9 @@ func TestChildren(t *testing.T) {
 	for _, module := range childModules {
 		for _, situation := range childSituations {
 			if module.isReleased && !situation.inGo {
+				continue
+			}
+			if situation.onlyErlang && module.language != "erlang" {
 				continue
 			}
 			t.Run(module.name+"/"+situation.name, func(t *testing.T) {
@@ -175,12 +183,38 @@ func testChildWithEPMDModule(t *testing.T, f *family) {
 	}
 }
 
+// childListensOnLoopback returns a test in which a kernel setting limits the parent to 127.0.0.1, although its name has
+// another address.
+func childListensOnLoopback(setting string) func(*testing.T, *family) {
+	return func(t *testing.T, f *family) {
+		parent := f.startNode("shop@127.0.0.2", "")
+		harness.Eval(t, parent, "ok", "application:unset_env(kernel, inet_dist_use_interface)") // which the harness sets
+		harness.Eval(t, parent, "ok", "application:set_env(kernel, %s)", setting)
+		harness.Eval(t, parent, "ok", "children:start(%s)", f.module.language)
+		const connect = `begin {port, Port, _} = erl_epmd:port_please("shop_stock", {127,0,0,1}),
+			element(1, gen_tcp:connect({127,0,0,%d}, Port, [])) end`
+		harness.Eval(t, parent, "ok", connect, 1)
+		harness.Eval(t, parent, "error", connect, 2)
+	}
+}
+
 func testChildOfMovedApplication(t *testing.T, f *family) {
 	parent := f.startParent("shop@127.0.0.1", "")
 	next := f.install("shop-2")
 	harness.Eval(t, parent, "true", "code:replace_path(shop, %q)", next+"/ebin")
 	parent.Eval(t, "children:call({crash, 0})")
 	harness.EvalWithin(t, parent, "true", "children:call(executable) =:= {ok, <<%q>>}", filepath.Join(next, f.module.executable))
+}
+
+// A script may end right after its call has failed, so the report must not wait.
+func testChildPanicsWithoutBurst(t *testing.T, f *family) {
+	parent := f.startParent("shop@127.0.0.1", "")
+	harness.Eval(t, parent, "0", `begin
+		1 = erlang:trace_pattern({gonode_child, pause, 0}, [{'_', [], [{return_trace}]}], [local]),
+		erlang:trace(whereis(gonode_child:node_name(stock)), true, [call]),
+		children:call({crash, 120}),
+		receive {trace, _, return_from, _, Pause} -> Pause end end`)
+	awaitLog(t, parent, "panic: out of tea")
 }
 
 func testChildPanicsAfterBurst(t *testing.T, f *family) {

@@ -38,8 +38,10 @@
 -define(CONNECT_TIME, 60000).
 -define(EXIT_TIME, 1000).
 -define(PLAIN_DELAY, 500).
--define(PAUSE_PER_LINE, 10).
--define(MAX_PAUSE, 1100).
+-define(BURST_TIME, 1100).
+
+%% By default, logger drops events after 500 in a second. This leaves room for other processes.
+-define(BURST_EVENTS, 400).
 
 %% One run of the program. The pid is the Go process that takes control messages.
 -record(run, {port :: port(),
@@ -48,7 +50,7 @@
               pid :: pid() | undefined}).
 
 %% A release upgrade or downgrade passes this record between versions of the module, so its fields
-%% don't change. The process dictionary has the rest: app and quiet_at.
+%% don't change. The process dictionary has the rest: app and logged_at.
 -record(state, {program :: atom(),
                 path :: file:filename_all(),
                 options :: options(),
@@ -349,11 +351,25 @@ log_plain(#state{plain = Lines} = State) ->
     State#state{plain = []}.
 
 log(Level, Text, #state{program = Program}) ->
-    put(quiet_at, now_ms() + min(pause() + ?PAUSE_PER_LINE, ?MAX_PAUSE)),
-    ?LOG(Level, "~ts: ~ts", [Program, Text], #{program => Program}).
+    ?LOG(Level, "~ts: ~ts", [Program, Text], #{program => Program}),
+    case logger:allow(Level, ?MODULE) of
+        true -> record_event();
+        false -> ok
+    end.
 
-%% After a burst, logger drops all events for up to a second. The report of a failure therefore
-%% waits for a time that grows with the number of recent lines. The restart doesn't wait.
+record_event() ->
+    put(logged_at, lists:sublist([now_ms() | logged_at()], ?BURST_EVENTS)),
+    ok.
+
+%% Returns the times of the latest events, newest first.
+logged_at() ->
+    case get(logged_at) of
+        undefined -> [];
+        Times -> Times
+    end.
+
+%% After a burst, logger drops all events for up to a second. The report of a failure then waits
+%% until that second is over. The restart doesn't wait.
 await_logger(State) ->
     receive
         launch -> await_logger(handle(launch, State))
@@ -362,9 +378,10 @@ await_logger(State) ->
     end.
 
 pause() ->
-    case get(quiet_at) of
-        undefined -> 0;
-        Time -> max(Time - now_ms(), 0)
+    Times = logged_at(),
+    case length(Times) of
+        ?BURST_EVENTS -> max(lists:last(Times) + ?BURST_TIME - now_ms(), 0);
+        _Fewer -> 0
     end.
 
 now_ms() ->

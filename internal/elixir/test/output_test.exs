@@ -39,6 +39,33 @@ defmodule Gonode.OutputTest do
     refute_received {:info, _}
   end
 
+  # Times that lie far ahead make a pause last longer than the test.
+  defp fail_after_events(output, count) do
+    times = List.duplicate(System.monotonic_time(:millisecond) + 3_600_000, count)
+    output |> Output.logged(times) |> Output.finish(["panic"]) |> Output.flush(false)
+  end
+
+  test "a failure is reported at once if there was no burst", %{output: output} do
+    fail_after_events(output, 399)
+    assert_receive {:error, "go: panic"}
+  end
+
+  test "the report of a failure waits after a burst", %{output: output} do
+    start = System.monotonic_time(:millisecond)
+    output = output |> Output.append(String.duplicate("\x1EWlow\n", 500)) |> Output.flush(true)
+    assert_receive {:logged, times}
+    output |> Output.logged(times) |> Output.finish(["panic"]) |> Output.flush(false)
+    assert_receive {:error, "go: panic"}
+    assert System.monotonic_time(:millisecond) - start >= 1000
+  end
+
+  test "events that Logger ignores are no burst", %{output: output} do
+    :ok = :logger.set_module_level(Output, :warning)
+    on_exit(fn -> :logger.unset_module_level(Output) end)
+    output |> Output.append("\x1EIloaded\n\x1EWlow\n") |> Output.flush(true)
+    assert_receive {:logged, [_warning]}
+  end
+
   test "the oldest output is dropped when too much is waiting", %{output: output} do
     line = String.duplicate("x", 1023) <> "\n"
     output = Enum.reduce(1..10_000, output, fn _, output -> Output.append(output, line) end)

@@ -8,11 +8,11 @@ defmodule Gonode.Output do
 
   Another process calls Logger, so that a slow Logger can't fill the mailbox of the buffer's owner.
   If Logger falls behind, the oldest output is dropped. The owner must call `flush/2` when it
-  receives `:flush`, or a `:DOWN` message for a local process.
+  receives `:flush`, or a `:DOWN` message for a local process, and `logged/2` when it receives
+  `{:logged, times}`.
 
-  After a burst, Logger drops all events for up to a second. The report of a failure therefore waits
-  for a time that grows with the number of recent lines. In the buffer, a record with the letter P
-  marks that pause.
+  After a burst, Logger drops all events for up to a second. The report of a failure then waits
+  until that second is over. In the buffer, a record with the letter P marks that pause.
   """
 
   @opaque t :: %{
@@ -21,22 +21,24 @@ defmodule Gonode.Output do
             dropped: non_neg_integer(),
             due: integer(),
             flushing: boolean(),
-            pause: non_neg_integer()
+            logged_at: [integer()]
           }
 
   # How long plain output waits, in milliseconds.
   @plain_delay 500
 
-  # The pause before the report of a failure, in milliseconds.
-  @pause_per_line 10
-  @max_pause 1100
+  # By default, Logger drops events after 500 in 1000 ms. This leaves room for other processes.
+  @burst_events 400
+  @burst_time 1100
 
   @max_size 1_048_576
   @levels %{"D" => :debug, "I" => :info, "W" => :warning, "E" => :error}
 
   @doc "Returns an empty buffer for the program called `name`."
   @spec new(String.t()) :: t()
-  def new(name), do: %{name: name, data: "", dropped: 0, due: now(), flushing: false, pause: 0}
+  def new(name) do
+    %{name: name, data: "", dropped: 0, due: now(), flushing: false, logged_at: []}
+  end
 
   @doc "Returns whether some output has not been logged yet."
   @spec pending?(t()) :: boolean()
@@ -46,8 +48,7 @@ defmodule Gonode.Output do
   @spec append(t(), binary()) :: t()
   def append(%{flushing: false} = output, data) do
     Process.send_after(self(), :flush, 20)
-    idle_time = max(now() - output.due, 0)
-    append(add_pause(%{output | flushing: true}, -idle_time), data)
+    append(%{output | flushing: true}, data)
   end
 
   def append(%{data: ""} = output, data), do: hold(%{output | data: data}, 0)
@@ -82,9 +83,7 @@ defmodule Gonode.Output do
 
   @doc "Logs the output that is due, or all of it if the program is not running."
   @spec flush(t(), boolean()) :: t()
-  def flush(%{data: ""} = output, _running?) do
-    %{output | flushing: false, due: max(output.due, now())}
-  end
+  def flush(%{data: ""} = output, _running?), do: %{output | flushing: false}
 
   def flush(%{name: name, data: data, dropped: dropped} = output, running?) do
     size =
@@ -100,11 +99,17 @@ defmodule Gonode.Output do
       output
     else
       batch = binary_part(data, 0, size)
-      output = add_pause(output, @pause_per_line * length(:binary.matches(batch, "\n")))
-      spawn_monitor(fn -> log_all(name, batch, dropped, output.pause) end)
+      # After a hot upgrade, the buffer may be from a version without this key.
+      times = Map.get(output, :logged_at, [])
+      owner = self()
+      spawn_monitor(fn -> send(owner, {:logged, log_all(name, batch, dropped, times)}) end)
       hold(%{output | data: drop(data, size), dropped: 0}, 0)
     end
   end
+
+  @doc "Stores the times at which the latest events were logged, newest first."
+  @spec logged(t(), [integer()]) :: t()
+  def logged(output, times), do: Map.put(output, :logged_at, times)
 
   @doc "Logs a message about the program called `name`."
   @spec log(String.t(), :logger.level(), binary()) :: :ok
@@ -113,21 +118,34 @@ defmodule Gonode.Output do
     :logger.log(level, "#{name}: #{text}", %{domain: [:elixir], program: name})
   end
 
-  # After a hot upgrade, the buffer may be from a version without this key.
-  defp add_pause(output, time) do
-    pause = Map.get(output, :pause, 0) + time
-    Map.put(output, :pause, pause |> max(0) |> min(@max_pause))
-  end
-
-  defp log_all(name, data, dropped, pause) do
+  defp log_all(name, data, dropped, times) do
     if dropped > 0, do: log(name, :warning, "dropped #{dropped} bytes of output")
 
-    Enum.each(Regex.scan(~r/\x1E([DIWEP])([^\n]*)|(?:[^\x1E\n]+\n?){1,50}/, data), fn
-      [_, "P", _] -> Process.sleep(pause)
-      [_, level, text] -> log(name, @levels[level], String.replace(text, "\x1F", "\n"))
-      [lines] -> log(name, :info, String.trim_trailing(lines, "\n"))
+    ~r/\x1E([DIWEP])([^\n]*)|(?:[^\x1E\n]+\n?){1,50}/
+    |> Regex.scan(data)
+    |> Enum.reduce(times, fn
+      [_, "P", _], times -> await_logger(times)
+      [_, level, text], times -> emit(name, @levels[level], restore_newlines(text), times)
+      [lines], times -> emit(name, :info, String.trim_trailing(lines, "\n"), times)
     end)
+    |> Enum.take(@burst_events)
   end
+
+  # Logs an event, and adds its time to `times` unless Logger ignores its level.
+  defp emit(name, level, text, times) do
+    log(name, level, text)
+    if :logger.allow(level, __MODULE__), do: [now() | times], else: times
+  end
+
+  defp await_logger(times) do
+    if start = Enum.at(times, @burst_events - 1) do
+      Process.sleep(max(start + @burst_time - now(), 0))
+    end
+
+    times
+  end
+
+  defp restore_newlines(text), do: String.replace(text, "\x1F", "\n")
 
   defp drop(binary, size), do: binary_part(binary, size, byte_size(binary) - size)
 
