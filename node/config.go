@@ -144,7 +144,8 @@ type Config struct {
 	EventNames []string
 
 	// TickTime is how long a peer may be silent before its connection is closed (net_ticktime). All nodes in
-	// a cluster should use the same value. If zero, 60 seconds is used.
+	// a cluster should use the same value. If zero, 60 seconds is used. With that value, a hidden node that sets
+	// Visits asks each peer for its net_ticktime after 30 seconds, and adopts a longer one for that connection.
 	TickTime time.Duration
 
 	// SetupTime is the timeout for each step of establishing a connection: the address lookup, the TCP

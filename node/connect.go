@@ -159,6 +159,9 @@ func (n connHandler) Up(c *peers.Conn) {
 		Node: string(c.Name), Hidden: c.Hidden(), Visitor: c.Visitor(), Creation: c.Hello().Creation, ConnectionID: c.ID,
 	})
 	n.engine.Up(string(c.Name), via(c), c.Hidden())
+	if n.learnsTickTimes() {
+		n.tasks.Go(func() { n.learnTickTime(c) }) // exits when the connection closes, at the latest
+	}
 }
 
 // Signal delivers a signal to its destination process.
