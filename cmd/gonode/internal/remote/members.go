@@ -153,10 +153,15 @@ func (t Target) Visible(ctx context.Context) ([]string, error) { return t.names(
 // Peers returns the names and kinds of the target's visible and hidden peers. The visible peers of a hidden Go node count
 // as visible, although they aren't in its nodes().
 func (t Target) Peers(ctx context.Context) ([]admin.Member, error) {
-	hidden, err := t.names(ctx, gen.Atom("hidden"))
-	if errors.Is(err, node.ErrUndef) {
+	// A Go node lacks erlang:nodes/1. If it has permissions, it would log the call as refused.
+	exported, err := t.Call(ctx, "erlang", "function_exported", gen.Atom("erlang"), gen.Atom("nodes"), 1)
+	if _, raised := errors.AsType[*node.Exception](err); err != nil && !raised {
+		return nil, err
+	}
+	if exported != gen.Atom("true") {
 		return t.goPeers(ctx)
 	}
+	hidden, err := t.names(ctx, gen.Atom("hidden"))
 	if err != nil {
 		return nil, err
 	}
