@@ -7,7 +7,9 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"gonode/cmd/gonode/internal/remote"
 	"gonode/dist"
@@ -38,16 +40,19 @@ func parseCondition(s string) (*condition, error) {
 	return &condition{text: s, op: word, node: target}, err
 }
 
-// tracker tracks the members and checks the condition after each event. Only the met field is safe for concurrent use.
+// tracker tracks the members and checks the condition after each event.
 type tracker struct {
 	*condition
-	polls    bool            // count members by polling, because this node may not be connected to all of them
+	polls bool // count members by polling, because this node may not be connected to all of them
+	met   atomic.Bool
+	onMet func() // called if the condition is met without an event
+
+	mu       sync.Mutex
 	up       map[string]bool // whether each member is visible
 	unknown  map[string]bool // the same for the members from before a reset that haven't been listed again
 	creation string          // of the watched node, from the IDs of its events
 	synced   bool
 	gone     bool // the node in a "down" condition has gone down
-	met      atomic.Bool
 }
 
 func newTracker(c *condition, polls bool) *tracker {
@@ -55,7 +60,7 @@ func newTracker(c *condition, polls bool) *tracker {
 		c = &condition{}
 	}
 	countsMembers := c.op != "" && c.node == ""
-	return &tracker{condition: c, polls: polls && countsMembers, up: map[string]bool{}, unknown: map[string]bool{}}
+	return &tracker{condition: c, polls: polls && countsMembers, up: map[string]bool{}, unknown: map[string]bool{}, onMet: func() {}}
 }
 
 // poll queries a node's members until the condition is met or ctx is done. It fails if the node can't list them.
@@ -74,6 +79,8 @@ func (c *tracker) poll(ctx context.Context, t remote.Target) error {
 
 // reset clears the known members, because the event stream is about to list them again.
 func (c *tracker) reset() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	maps.Copy(c.unknown, c.up)
 	c.synced = false
 	c.up = map[string]bool{}
@@ -82,6 +89,8 @@ func (c *tracker) reset() {
 // update applies an event and reports whether the condition is met. The condition is not checked until all initial
 // members are known.
 func (c *tracker) update(ev eventjson.Event) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	switch ev.Name {
 	case eventjson.NodeUp:
 		if c.node != "" && cli.Matches(c.node, ev.Node) {
@@ -100,6 +109,11 @@ func (c *tracker) update(ev eventjson.Event) bool {
 	case eventjson.Synced:
 		c.sync(ev.ID)
 	}
+	return c.check()
+}
+
+// check reports whether the condition is met. The caller holds mu.
+func (c *tracker) check() bool {
 	if c.synced && c.holds() {
 		c.met.Store(true)
 	}
@@ -107,13 +121,37 @@ func (c *tracker) update(ev eventjson.Event) bool {
 }
 
 // sync handles the end of the list of members. If the watched node has restarted, it may not have reconnected to all of
-// them yet. Otherwise, those that are missing have gone down, and their events were lost.
+// them yet. Otherwise, those that are missing have gone down, and their events were lost. The caller holds mu.
 func (c *tracker) sync(eventID string) {
 	c.synced = true
-	if creation, _, _ := strings.Cut(eventID, "-"); creation != c.creation {
-		c.creation = creation
+	creation, _, _ := strings.Cut(eventID, "-")
+	switch {
+	case creation == c.creation:
+		c.dropUnknown()
+	case len(c.unknown) > 0:
+		time.AfterFunc(rejoinTime, func() { c.stopWaiting(creation) })
+	}
+	c.creation = creation
+}
+
+// rejoinTime is how long a node that has restarted gets to reconnect to its members.
+const rejoinTime = 15 * time.Second
+
+// stopWaiting gives up on the members that haven't returned, unless the watched node has restarted again.
+func (c *tracker) stopWaiting(creation string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if creation != c.creation || !c.synced {
 		return
 	}
+	c.dropUnknown()
+	if c.check() {
+		c.onMet()
+	}
+}
+
+// dropUnknown treats the members that haven't been listed again as down. The caller holds mu.
+func (c *tracker) dropUnknown() {
 	if _, isMissing := c.unknown[c.node]; isMissing {
 		c.gone = true
 	}

@@ -45,7 +45,8 @@ waits for nodes that aren't running yet, and exits if a node refuses the connect
 connections: to see when two nodes lose each other, use gonode members -w NODE.
 
 Without NODE, watch the local node started with gonode run. The command waits for that node to start, for ten
-seconds or as long as --for, and keeps running if it restarts. Nodes that leave during a restart aren't reported.
+seconds or as long as --for, and keeps running if it restarts. For --until, a member is then down if it
+isn't back within 15 seconds.
 
 With --until, exit as soon as the condition is met. The exit code is 6 if it isn't met within --for.`,
 		Example: `  gonode watch
@@ -128,8 +129,9 @@ func (f *watchFlags) watchNodes(ctx context.Context, a *cli.App, targets []strin
 // awaitCookie waits until there is a cookie, because Erlang writes one when it starts its first node.
 func (f *watchFlags) awaitCookie(ctx context.Context, a *cli.App) error {
 	for isFirst := true; ; isFirst = false {
-		_, err := f.Cookie.Load(a)
+		cookie, err := f.Cookie.Load(a)
 		if !errors.Is(err, cli.ErrNoCookie) {
+			f.Cookie.Cookie = cookie // the file may be a pipe, which can be read only once
 			return err
 		}
 		if isFirst {
@@ -271,6 +273,9 @@ func (f *watchFlags) watchDaemon(ctx context.Context, a *cli.App, _ []string, c 
 	if err != nil {
 		return err
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	c.onMet = cancel
 	done := make(chan error, 1)
 	go func() { done <- f.follow(ctx, a, d, c) }() // exits when ctx is done, unless it is blocked writing the output
 	select {

@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"ergo.services/ergo/gen"
 	"github.com/stretchr/testify/require"
@@ -61,5 +63,24 @@ func TestUntilConditionIsMetByExpectedEvent(t *testing.T) {
 	for _, text := range []string{"", "members", "members>=", "members>=x", "nodes>=1", "up", "up db1.example.org", "down @h"} {
 		_, err := parseCondition(text)
 		require.Error(t, err, text)
+	}
+}
+
+func TestMemberThatLeavesDuringRestartIsDownInTheEnd(t *testing.T) {
+	for _, text := range []string{"down a@h", "members=0"} {
+		synctest.Test(t, func(t *testing.T) {
+			c, err := parseCondition(text)
+			require.NoError(t, err)
+			tracker := newTracker(c, false)
+			met := make(chan struct{})
+			tracker.onMet = func() { close(met) }
+			tracker.update(eventjson.Event{Name: eventjson.NodeUp, Node: "a@h"})
+			tracker.update(eventjson.Event{Name: eventjson.Synced, ID: "first-1"})
+			tracker.reset()
+			restarted := time.Now()
+			require.False(t, tracker.update(eventjson.Event{Name: eventjson.Synced, ID: "second-0"}), text)
+			<-met
+			require.Equal(t, rejoinTime, time.Since(restarted), text)
+		})
 	}
 }
