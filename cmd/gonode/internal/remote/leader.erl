@@ -33,28 +33,37 @@ AddFilter = fun(Leader) ->
         demonitor(Ref, [flush])
     end
 end,
-RemoveFilter = fun
-    (console) -> ok;
-    ({command, _}) -> spawn(logger, remove_primary_filter, [Filter])
+
+ToConsole = fun({io_request, From, ReplyAs, _} = Message) ->
+    case whereis(user) of
+        undefined -> From ! {io_reply, ReplyAs, {error, enotsup}};
+        Console -> Console ! Message
+    end
 end,
 
-%% Passes on an I/O request, and returns where the next one goes.
+%% An output is either console, or a map of the requests that the command hasn't replied to.
 Forward = fun
-    Forward({io_request, From, ReplyAs, Request} = Message, {command, Ref} = Output) ->
-        erlang:send(Command, {io_request, self(), Ref, Request}, [noconnect]),
-        receive
-            {io_reply, Ref, Reply} ->
-                From ! {io_reply, ReplyAs, Reply},
-                Output;
-            {'DOWN', Ref, _, _, _} ->
-                RemoveFilter(Output),
-                Forward(Message, console)
-        end;
-    Forward({io_request, From, ReplyAs, _} = Message, console) ->
-        case whereis(user) of
-            undefined -> From ! {io_reply, ReplyAs, {error, enotsup}};
-            Console -> Console ! Message
-        end,
+    (Message, console) ->
+        ToConsole(Message),
+        console;
+    ({io_request, _, _, Request} = Message, Pending) ->
+        Key = erlang:unique_integer([monotonic]),
+        erlang:send(Command, {io_request, self(), Key, Request}, [noconnect]),
+        Pending#{Key => Message}
+end,
+
+ForwardReply = fun(Key, Reply, Pending) ->
+    {{io_request, From, ReplyAs, _}, Rest} = maps:take(Key, Pending),
+    From ! {io_reply, ReplyAs, Reply},
+    Rest
+end,
+
+SwitchToConsole = fun
+    (console) ->
+        console;
+    (Pending) ->
+        spawn(logger, remove_primary_filter, [Filter]),
+        [ToConsole(Message) || {_, Message} <- lists:sort(maps:to_list(Pending))],
         console
 end,
 
@@ -73,7 +82,7 @@ end,
 ForwardLastRequests = fun ForwardLastRequests() ->
     receive
         {io_request, _, _, _} = Message ->
-            Forward(Message, console),
+            ToConsole(Message),
             ForwardLastRequests()
     after 0 ->
         ok
@@ -95,17 +104,18 @@ Lead = fun Lead(Caller, Output, HasSpawned) ->
     receive
         {io_request, _, _, _} = Message ->
             Lead(Caller, Forward(Message, Output), HasSpawned);
+        {io_reply, Key, Reply} when is_map_key(Key, Output) ->
+            Lead(Caller, ForwardReply(Key, Reply, Output), HasSpawned);
         {trace, Caller, spawn, _, _} when not HasSpawned ->
             try erlang:trace(Caller, false, [procs]) catch error:badarg -> exited end,
             Lead(Caller, Output, true);
         {'DOWN', _, _, Command, _} ->
-            RemoveFilter(Output),
-            Lead(Caller, console, HasSpawned);
+            Lead(Caller, SwitchToConsole(Output), HasSpawned);
         {'DOWN', _, _, Caller, _} ->
             erlang:trace_delivered(Caller),
             Lead(Caller, Output, HasSpawned);
         {trace_delivered, Caller, _} ->
-            RemoveFilter(Output),
+            SwitchToConsole(Output),
             HasSpawned andalso HandOver(whereis(user));
         _ ->
             Lead(Caller, Output, HasSpawned)
@@ -118,9 +128,9 @@ StartLeader = fun(Trace) ->
     Caller = self(),
     Leader = spawn(fun() ->
         monitor(process, Caller),
-        Output = {command, monitor(process, Command)},
+        monitor(process, Command),
         receive
-            {is_traced, SeesSpawns} -> Lead(Caller, Output, not SeesSpawns)
+            {is_traced, SeesSpawns} -> Lead(Caller, #{}, not SeesSpawns)
         end
     end),
     AddFilter(Leader),
