@@ -89,9 +89,6 @@ func (n *Node) withMiddleware(ctx context.Context, call *CallInfo, run func(cont
 // invoke runs a user function inside the middleware, which sees a panic as an error. If invalid is not nil, the request
 // couldn't be decoded, and that error is reported instead of calling the function.
 func (n *Node) invoke(ctx context.Context, call CallInfo, f serve.Invocation, invalid error) (any, error) {
-	if err := n.checkServicePermission(&call); err != nil {
-		invalid = err
-	}
 	if len(n.cfg.Middleware) == 0 || call.Kind == kindBuiltin {
 		if invalid != nil {
 			return nil, invalid

@@ -20,7 +20,8 @@ import (
 // with * do not count as mentioning a service. For a service with a single function, such as one started by
 // [Serve], use a pattern like "greeter:*".
 //
-// Calls from the node to itself need no permission.
+// Calls from the node to itself need no permission. If a process forwards the call of a process on another node, the node
+// that forwards the call needs the permission.
 type Permission struct {
 	// Nodes are [path.Match] patterns for node names, such as "ops@*". A nil slice matches all nodes, and an
 	// empty one matches none.
@@ -55,18 +56,19 @@ func matches(pattern, s string) bool {
 }
 
 // checkServicePermission returns an error if the caller has no permission to call the service function.
-func (n *Node) checkServicePermission(call *CallInfo) error {
-	if n.cfg.Permissions == nil || call.From.Node == n.name {
-		return nil
+func (n *Node) checkServicePermission(call serve.CallInfo) error {
+	peer := call.From.Node
+	if call.Conn != nil {
+		peer = call.Conn.Name
 	}
-	if call.Kind != KindService && call.Kind != KindMessage {
+	if n.cfg.Permissions == nil || peer == n.name {
 		return nil
 	}
 	function := functionName(call.Name)
-	if !n.needsPermission(function) || n.hasPermission(call.From.Node, function) {
+	if !n.needsPermission(function) || n.hasPermission(peer, function) {
 		return nil
 	}
-	return serve.Refuse("not_allowed", "%s has no permission to call %s", string(call.From.Node), call.Name)
+	return serve.Refuse("not_allowed", "%s has no permission to call %s", string(peer), call.Name)
 }
 
 // functionName converts a service function's name to the "service:function" form that permission patterns match.

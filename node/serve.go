@@ -237,6 +237,9 @@ func (n *Node) newServices() *serve.Registry {
 
 // invokeService implements serve.Config.Invoke.
 func (n *Node) invokeService(ctx context.Context, call serve.CallInfo, f serve.Invocation, invalid error) (any, error) {
+	if err := n.checkServicePermission(call); err != nil {
+		invalid = err
+	}
 	info := CallInfo{Kind: KindService, Name: call.Name, From: call.From}
 	if call.IsMessage {
 		info.Kind = KindMessage

@@ -162,7 +162,7 @@ func (c *connection) SendResponse(_, _ gen.PID, options gen.MessageOptions, resp
 
 // reply replies to the call with this reference, unless its caller has stopped waiting.
 func (r *Runtime) reply(conn *peers.Conn, ref gen.Ref, response any) error {
-	if in, ok := conn.Theirs.Get(ref).(*process.Inbound); ok {
+	if in, ok := conn.FindTheirs(ref).(*process.Inbound); ok {
 		r.pooled.forget(callID{in.From, ref})
 		return in.Reply(response)
 	}

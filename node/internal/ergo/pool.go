@@ -60,11 +60,8 @@ func (r *Runtime) recordCall(id callID, worker gen.PID) {
 		r.pooled.calls.Store(id, call)
 		return
 	}
-	conn := r.peers.Conn(id.from.Node)
-	if conn == nil {
-		return
-	}
-	if in, ok := conn.Theirs.Get(id.ref).(*process.Inbound); ok {
+	conn := cmp.Or(r.peers.Conn(id.from.Node), r.peers.Self()) // the caller of a forwarded call may not be connected
+	if in, ok := conn.FindTheirs(id.ref).(*process.Inbound); ok {
 		call.fail = func(reason error) { in.Fail(process.ReasonTerm(reason)) }
 		r.pooled.calls.Store(id, call)
 		in.OnLost(forget)

@@ -14,6 +14,7 @@ import (
 // Call is an incoming function call, from a process on any node.
 type Call struct {
 	From             gen.PID
+	Peer             gen.Atom // the node that sent the request; it differs from From.Node if that node has forwarded the call
 	Module, Function gen.Atom
 	Args             etf.List
 }

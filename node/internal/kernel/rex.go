@@ -77,12 +77,13 @@ func (r rex) run(c *peers.Conn, from gen.PID, trace *process.Trace, request any,
 	if !ok {
 		return false
 	}
-	j, _ := r.kernel.table.Jobs.New(from.Node, c.Flags(), true)
+	j, _ := r.kernel.table.Jobs.New(c.Name, c.Flags(), true)
 	if j == nil {
 		reply(etf.Tuple{gen.Atom("badrpc"), gen.Atom("nodedown")})
 		return true
 	}
 	call.From = from
+	call.Peer = c.Name
 	j.Run(c, func(ctx context.Context) {
 		r.kernel.cfg.Run(process.WithTrace(ctx, trace), call, func(o Outcome) { reply(o.RPC()) })
 	})

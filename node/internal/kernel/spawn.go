@@ -167,6 +167,7 @@ func (s *spawn) parseArgs() (invalid *Outcome) {
 		s.target = Call{Module: s.module, Function: s.function, Args: listOf(args)}
 	}
 	s.target.From = s.from
+	s.target.Peer = s.conn.Name
 	return invalid
 }
 

@@ -21,7 +21,7 @@ type Inbound struct {
 	Request any      // a term, or an etf.Raw; see Message.Body
 	Trace   *Trace   // nil if the call has no trace token
 
-	Conn    *peers.Conn    // the caller's connection; nil if the caller is a local actor
+	Conn    *peers.Conn    // the connection on which the call arrived; nil if the caller is a local actor
 	Convert func(any) any  // applied to the reply before it is sent; may be nil
 	Waits   func(size int) // called with the encoded size if Reply has to wait for the send queue; may be nil
 

@@ -32,9 +32,9 @@ type Outbound struct {
 
 // Result is the result of a call.
 type Result struct {
-	conn   *peers.Conn
-	reply  any // {Tag, Reply}: a term or an etf.Raw
-	reason any // the exit reason, if there is no reply: a term, an etf.Raw or an error
+	conn   *peers.Conn // where reply or reason came from
+	reply  any         // {Tag, Reply}: a term or an etf.Raw
+	reason any         // the exit reason, if there is no reply: a term, an etf.Raw or an error
 	err    error
 }
 
@@ -164,7 +164,6 @@ func (o *Outbound) finish(r Result) {
 		if o.expiry != nil {
 			o.expiry.Stop()
 		}
-		r.conn = o.conn
 		o.done(r)
 	})
 }
@@ -195,20 +194,21 @@ func (o *Outbound) demonitor() {
 	}
 }
 
-// handleReply passes {Tag, Reply} to the call that ref identifies. Replies to canceled calls are dropped.
+// handleReply passes {Tag, Reply} to the call that ref identifies. The reply has arrived on c, and may come from any node.
+// Replies to canceled calls are dropped.
 func (t *Table) handleReply(c *peers.Conn, ref gen.Ref, message any, token *dist.Token) {
-	o, ok := c.Ours.Take(ref).(*Outbound)
-	if !ok {
+	o, ok := c.FindOurs(ref).(*Outbound)
+	if !ok || o.conn.Ours.Take(ref) == nil {
 		t.Counters.Undelivered.Add(1)
 		return
 	}
 	o.trace.received(token)
 	o.demonitor()
-	o.finish(Result{reply: message})
+	o.finish(Result{conn: c, reply: message})
 }
 
 // handleDown handles the DOWN message of the called process.
-func (o *Outbound) handleDown(reason any) { o.finish(Result{reason: reason}) }
+func (o *Outbound) handleDown(reason any) { o.finish(Result{conn: o.conn, reason: reason}) }
 
 // Lost implements peers.Dependent.
 func (o *Outbound) Lost(err error) { o.finish(Result{err: err}) }

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -9,6 +10,7 @@ import (
 
 	"gonode/dist"
 	"gonode/etf"
+	"gonode/node/internal/peers"
 )
 
 // returnPath describes how the outcome of a call reaches its caller.
@@ -19,15 +21,24 @@ type returnPath struct {
 	items   *dist.Items                      // see PostItems; may be nil
 }
 
+// CallerConn returns the connection to the caller's node, or nil for a local actor. It differs from in.Conn if a process on
+// another node has forwarded the call, and may then not be up yet.
+func (in *Inbound) CallerConn() *peers.Conn {
+	if in.Conn == nil {
+		return nil
+	}
+	return in.Conn.Towards(in.From.Node)
+}
+
 // Reply sends the reply. It blocks while the send queue to the caller's node is full. If the call has already ended, it
 // returns gen.ErrResponseIgnored. If the value can't be encoded, the caller gets {error, Text}, and Reply returns the
 // error. The value may be modified once Reply has returned or has called Waits.
 func (in *Inbound) Reply(value any) error {
-	return in.reply(value, func(sig *dist.Signal) error {
+	return in.reply(value, func(c *peers.Conn, sig *dist.Signal) error {
 		if in.Waits == nil {
-			return in.Conn.Send(context.Background(), sig)
+			return c.Send(context.Background(), sig)
 		}
-		return in.Conn.SendEncoded(context.Background(), sig, func(size int) {
+		return c.SendEncoded(context.Background(), sig, func(size int) {
 			sig.Message = nil // it has been encoded, so release the value
 			in.Waits(size)
 		})
@@ -35,17 +46,17 @@ func (in *Inbound) Reply(value any) error {
 }
 
 // Post is like Reply but never blocks. Use it in the receive loop.
-func (in *Inbound) Post(value any) { _ = in.reply(value, in.Conn.Post) }
+func (in *Inbound) Post(value any) { _ = in.reply(value, (*peers.Conn).Post) }
 
 // PostItems replies with {ok, list} and never blocks. items holds the elements of list, already encoded for the
 // caller's node, or is nil. PostItems returns false if the caller has stopped waiting.
 func (in *Inbound) PostItems(list any, items *dist.Items) bool {
 	in.back.items = items
-	err := in.reply(etf.Tuple{gen.Atom("ok"), list}, in.Conn.Post)
+	err := in.reply(etf.Tuple{gen.Atom("ok"), list}, (*peers.Conn).Post)
 	return !errors.Is(err, gen.ErrResponseIgnored)
 }
 
-func (in *Inbound) reply(value any, send func(*dist.Signal) error) (err error) {
+func (in *Inbound) reply(value any, send func(*peers.Conn, *dist.Signal) error) (err error) {
 	if !in.end() {
 		return gen.ErrResponseIgnored
 	}
@@ -61,8 +72,7 @@ func (in *Inbound) reply(value any, send func(*dist.Signal) error) (err error) {
 		if in.back.respond != nil {
 			return in.back.respond(value, nil)
 		}
-		sig := in.message(value)
-		return send(&sig)
+		return send(in.message(value))
 	}, func(failure error) {
 		err = failure
 		if crash, ok := failure.(*Crash); ok {
@@ -72,8 +82,7 @@ func (in *Inbound) reply(value any, send func(*dist.Signal) error) (err error) {
 		} else if IsUnsendable(failure) {
 			result = CallFailed
 			in.table.cfg.Logger.Error("reply can't be encoded", "process", in.callee(), "error", failure)
-			sig := in.message(etf.Tuple{gen.Atom("error"), errorText(failure)})
-			err = errors.Join(failure, send(&sig))
+			err = errors.Join(failure, send(in.message(etf.Tuple{gen.Atom("error"), errorText(failure)})))
 		}
 		in.timing.record(in.From.Node, result, ended)
 	})
@@ -83,9 +92,11 @@ func (in *Inbound) reply(value any, send func(*dist.Signal) error) (err error) {
 // callee returns the name of the called process, or its pid.
 func (in *Inbound) callee() string { return in.table.label(in.To) }
 
-// message returns the signal that carries the reply. It is addressed to the caller's alias if there is one.
-func (in *Inbound) message(value any) dist.Signal {
-	sig := dist.Signal{
+// message returns the signal that carries the reply, and the connection for it. The signal is addressed to the caller's
+// alias if there is one.
+func (in *Inbound) message(value any) (*peers.Conn, *dist.Signal) {
+	c := in.CallerConn()
+	sig := &dist.Signal{
 		Kind:    dist.KindSend,
 		Reply:   true,
 		From:    in.To,
@@ -94,11 +105,12 @@ func (in *Inbound) message(value any) dist.Signal {
 		Message: etf.Tuple{in.back.tag, value},
 		Items:   in.back.items,
 	}
-	if in.back.alias != (gen.Ref{}) && supportsAliases(in.Conn.Flags()) {
+	flags := cmp.Or(c.Flags(), in.Conn.Flags()) // c has no flags until it is up
+	if in.back.alias != (gen.Ref{}) && supportsAliases(flags) {
 		sig.Target = dist.ToAlias
 		sig.ToAlias = in.back.alias
 	}
-	return sig
+	return c, sig
 }
 
 func supportsAliases(f dist.Flags) bool { return f.Has(dist.FlagAlias) || f.Has(dist.FlagAltactSig) }
@@ -124,6 +136,5 @@ func (in *Inbound) exit(reason any) {
 			return
 		}
 	}
-	sig := in.message(&etf.Error{Reason: reason})
-	in.table.post(in.Conn, &sig)
+	in.table.post(in.message(&etf.Error{Reason: reason}))
 }

@@ -79,13 +79,14 @@ type Exit struct {
 	Linked   bool // sent because a linked process exited or became unreachable, rather than by exit/2
 }
 
-// Reply sends a message to a process on the node that m came from. It never blocks. The error can be ignored unless the
-// message contains user values, which may fail to encode.
+// Reply sends a message in response to m. It never blocks. The error can be ignored unless the message
+// contains user values, which may fail to encode.
 func (m *Message) Reply(to gen.PID, message any) error {
 	if m.Conn == nil || to.Node == "" {
 		return nil
 	}
-	return m.Conn.Post(&dist.Signal{Kind: dist.KindSend, From: m.To, To: to, Token: m.Trace.Token(), Message: message})
+	sig := &dist.Signal{Kind: dist.KindSend, From: m.To, To: to, Token: m.Trace.Token(), Message: message}
+	return m.Conn.Towards(to.Node).Post(sig)
 }
 
 // Processes is the runtime that runs the processes. Package ergo implements it.

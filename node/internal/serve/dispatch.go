@@ -48,13 +48,13 @@ func newMethodService(r *Registry, name string, methods map[string]Method, opts 
 		}
 	}
 	s.handle = func(ctx context.Context, t *task) (any, error) {
-		return s.callMethod(ctx, t.call, t.call.Request, CallInfo{From: t.call.From}, t)
+		return s.callMethod(ctx, t.call, t.call.Request, CallInfo{From: t.call.From, Conn: t.call.Conn}, t)
 	}
 	other := s.message
 	s.castsOnly = other == nil
 	s.message = func(ctx context.Context, m *process.Message) error {
 		if m.Cast {
-			_, err := s.callMethod(ctx, m, m.Body, CallInfo{From: m.From, IsMessage: true}, nil)
+			_, err := s.callMethod(ctx, m, m.Body, CallInfo{From: m.From, Conn: m.Conn, IsMessage: true}, nil)
 			return err
 		}
 		return other(ctx, m)

@@ -6,6 +6,7 @@ import (
 
 	"ergo.services/ergo/gen"
 
+	"gonode/node/internal/peers"
 	"gonode/node/internal/process"
 )
 
@@ -13,7 +14,8 @@ import (
 type CallInfo struct {
 	Name      string // "service" or "service:function"
 	From      gen.PID
-	IsMessage bool // a cast or a plain message, which gets no reply
+	Conn      *peers.Conn // the connection on which it arrived; nil if it came from a local actor
+	IsMessage bool        // a cast or a plain message, which gets no reply
 }
 
 // Invocation is a user function together with the decoded arguments for one call.

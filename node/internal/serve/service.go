@@ -71,7 +71,8 @@ func OnMessage[Msg any](o *Options, handle func(context.Context, Msg)) {
 	o.onMessage = func(ctx context.Context, s *service, message *process.Message) error {
 		f := &typedCall[Msg, any]{handle: run}
 		err := s.decodeMessage(message, &f.arg)
-		_, err = s.registry.cfg.Invoke(ctx, CallInfo{Name: string(s.name), From: message.From, IsMessage: true}, f, err)
+		info := CallInfo{Name: string(s.name), From: message.From, Conn: message.Conn, IsMessage: true}
+		_, err = s.registry.cfg.Invoke(ctx, info, f, err)
 		return err
 	}
 }
@@ -96,7 +97,7 @@ func newFuncService[Req, Resp any](r *Registry, name string, handle func(context
 				err = &requestError{err}
 			}
 		}
-		return r.cfg.Invoke(ctx, CallInfo{Name: name, From: t.call.From}, f, err)
+		return r.cfg.Invoke(ctx, CallInfo{Name: name, From: t.call.From, Conn: t.call.Conn}, f, err)
 	}
 	return s
 }

@@ -47,9 +47,9 @@ func (s *serviceProcess) newStream(t *task) *stream {
 		core.lease.reserve = maxUploadChunk
 	}
 	if t.method.isStream {
-		st.core = &newDownloadCore(core, t.call.Conn).streamCore
+		st.core = &newDownloadCore(core, t.call.CallerConn()).streamCore
 	} else {
-		st.core = &newUploadCore(core, t.call.Conn).streamCore
+		st.core = &newUploadCore(core, t.call.CallerConn()).streamCore
 	}
 	return st
 }
@@ -156,7 +156,10 @@ func (s *stream) abandon() { s.close(gen.TerminateReasonNormal) }
 func (s *stream) watchOwner(pid gen.PID) error {
 	cfg := &s.service.registry.cfg
 	owner := s.task.call.From
-	c := cfg.Conn(owner.Node)
+	c := s.task.call.CallerConn()
+	if c == nil { // the call has come through Ergo
+		c = cfg.Conn(owner.Node)
+	}
 	if c == nil {
 		return gen.ErrNoConnection
 	}
@@ -220,7 +223,7 @@ func (s *stream) freeWorker(reply any, callerIsBusy bool) any {
 	if !callerIsBusy {
 		return reply
 	}
-	encoded, ok := encodeAhead(s.task.call.Conn, reply)
+	encoded, ok := encodeAhead(s.task.call.CallerConn(), reply)
 	if !ok {
 		return reply
 	}
