@@ -125,7 +125,7 @@ func (s *spawn) finish(o Outcome) {
 			o = Outcome{Result: s.job.PID} // report success, or the caller would exit before it prints the notice
 		}
 	}
-	process.AbortIfMalformed(s.conn, o.Err)
+	process.AbortIfMalformed(s.conn, s.args, o.Err)
 	s.job.Finish(process.ReasonError(o.reason(s.tag)))
 }
 

@@ -74,7 +74,7 @@ func parseRawEnvelope(m *Message, raw etf.Raw) envelope {
 		m.Body = parts[1]
 	}
 	if err != nil {
-		AbortIfMalformed(m.Conn, err)
+		AbortIfMalformed(m.Conn, raw, err)
 		return envelope{kind: invalid}
 	}
 	return e

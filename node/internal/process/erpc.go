@@ -55,7 +55,7 @@ func (t *Table) CallFunction(ctx context.Context, c *peers.Conn, call FunctionCa
 			return nil
 		}
 		err = returned.Value.Unmarshal(result)
-		AbortIfMalformed(c, err)
+		AbortIfMalformed(c, returned.Value, err)
 		return err
 	}
 	var reason any

@@ -62,11 +62,21 @@ type Message struct {
 // Decode stores the body in the value that v points to, as etf.Unmarshal does.
 func (m *Message) Decode(v any) error { return Decode(m.Conn, m.Body, v) }
 
-// AbortIfMalformed closes the connection if err means that the peer has sent a malformed term. c may be nil.
-func AbortIfMalformed(c *peers.Conn, err error) {
-	if _, bad := errors.AsType[*etf.DecodeError](err); bad && c != nil {
+// AbortIfMalformed closes the connection if err, an error from handling a received term, means that the term is
+// malformed. c may be nil.
+func AbortIfMalformed(c *peers.Conn, received any, err error) {
+	if c == nil || !isDecodeError(err) {
+		return
+	}
+	// User code returns the same kind of error for data that it decodes itself, so decode the term without user code.
+	if err := etf.Convert(received, new(any)); isDecodeError(err) {
 		c.Abort(&dist.ConnError{Reason: dist.ReasonConnectionClosed, Err: err})
 	}
+}
+
+func isDecodeError(err error) bool {
+	_, ok := errors.AsType[*etf.DecodeError](err)
+	return ok
 }
 
 // Overloaded is the reply to a call when the receiver's queue is full.
@@ -190,6 +200,6 @@ func Decode(c *peers.Conn, received, v any) error {
 		return &etf.ValueError{What: err.Error()} // not etf.Convert's error, which would confusingly mention MarshalETF
 	}
 	err := etf.Convert(received, v)
-	AbortIfMalformed(c, err)
+	AbortIfMalformed(c, received, err)
 	return err
 }

@@ -94,7 +94,7 @@ func nextBatch(ctx context.Context, s *stream, core *uploadCore) (items []etf.Ra
 	}
 	var parts [2]etf.Raw // {item, Item} or {items, Items}
 	err = message.Unmarshal(&parts)
-	process.AbortIfMalformed(core.conn, err)
+	process.AbortIfMalformed(core.conn, message, err)
 	if head, _ := parts[0].Atom(); err != nil || head == "item" {
 		return parts[1:], err
 	}
