@@ -24,8 +24,9 @@ import (
 // messages are dropped and counted in [Stats], and callers receive {error, overloaded}. Down messages, and Exit
 // messages from links, are never dropped.
 type Mailbox struct {
-	node *Node
-	pid  gen.PID
+	node  *Node
+	pid   gen.PID
+	ended chan struct{} // closed when the process has exited and its name is free
 
 	mu     sync.Mutex
 	items  []item
@@ -91,7 +92,7 @@ const (
 // Mailbox starts a new mailbox and registers it under name, unless name is empty. If the name is already in
 // use, the error wraps gen.ErrTaken.
 func (n *Node) Mailbox(name string) (*Mailbox, error) {
-	m := &Mailbox{node: n, more: make(chan struct{})}
+	m := &Mailbox{node: n, ended: make(chan struct{}), more: make(chan struct{})}
 	if _, err := n.ergo.Start(gen.Atom(name), mailboxTarget{m}, ergo.Decoded); err != nil {
 		return nil, fmt.Errorf("mailbox %s: %w", name, err)
 	}
@@ -102,11 +103,20 @@ func (n *Node) Mailbox(name string) (*Mailbox, error) {
 func (m *Mailbox) PID() gen.PID { return m.pid }
 
 // Close closes the mailbox and discards its unread messages. Linked and monitoring processes see the exit
-// reason normal.
+// reason normal. When Close returns, the mailbox's name is free.
 func (m *Mailbox) Close() { m.CloseWith(gen.TerminateReasonNormal) }
 
-// CloseWith is like Close, but uses the given exit reason; see [ExitReason].
-func (m *Mailbox) CloseWith(reason error) { m.node.ergo.SendExit(m.pid, reason) }
+// CloseWith is like Close, but uses the given exit reason; see [ExitReason]. A nil reason means normal.
+func (m *Mailbox) CloseWith(reason error) {
+	if reason == nil {
+		reason = gen.TerminateReasonNormal
+	}
+	_ = m.node.ergo.SendExit(m.pid, reason) // fails only if the mailbox or the node is already stopping
+	select {
+	case <-m.ended:
+	case <-m.node.done:
+	}
+}
 
 // Receive returns the oldest unread message, blocking until one arrives or ctx is done. Once the mailbox is
 // closed, it returns an error that wraps [ErrMailboxClosed] and the exit reason.
@@ -260,4 +270,5 @@ func (t mailboxTarget) Ended(reason error) {
 	m.reason = reason
 	m.items = nil
 	close(m.more)
+	close(m.ended)
 }
