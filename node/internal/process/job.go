@@ -21,7 +21,7 @@ type Job struct {
 
 	table   *Table
 	conn    *peers.Conn     // the caller's connection; set by Run
-	ctx     context.Context // see abandon
+	ctx     context.Context // see Release
 	cancel  context.CancelFunc
 	isRPC   bool // see Jobs.New
 	awaited bool // Drain waits for the Job
@@ -154,7 +154,7 @@ func (j *Job) End(reason error) { j.end(reason, (*peers.Conn).Post) }
 
 func (j *Job) end(reason error, send func(*peers.Conn, *dist.Signal) error) {
 	j.ended.Do(func() {
-		j.abandon()
+		j.Release()
 		j.table.Remove(j.PID)
 		if j.awaited {
 			defer j.table.Drainer.calls.Add(-1)
@@ -163,8 +163,8 @@ func (j *Job) end(reason error, send func(*peers.Conn, *dist.Signal) error) {
 	})
 }
 
-// abandon cancels the function's context, and frees the Job's place among MaxJobs. Drain still waits for the Job to end.
-func (j *Job) abandon() {
+// Release cancels the function's context, and frees the Job's place among MaxJobs. Drain still waits for the Job to end.
+func (j *Job) Release() {
 	j.canceled.Do(func() {
 		j.cancel()
 		j.table.Jobs.mu.Lock()

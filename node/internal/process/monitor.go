@@ -167,7 +167,7 @@ func (rs *Relations) removeInbound(mon *inboundMonitor) {
 func (mon *inboundMonitor) Lost(error) {
 	mon.owner.removeInbound(mon)
 	if j := mon.rpcJob(); j != nil && mon.fromSpawn {
-		j.abandon()
+		j.Release()
 	}
 }
 

@@ -184,6 +184,7 @@ func (s *serviceProcess) finishCall(t *task, value any, err error) {
 			return
 		}
 	}
+	s.willEnd(t)
 	switch {
 	case crashed:
 		t.call.Fail(crash.ExitReason())
@@ -270,11 +271,11 @@ func (s *serviceProcess) abandon(t *task) {
 	s.schedule.remove(t)
 }
 
-// streamClosed calls schedule.streamClosed with the lock held.
-func (s *serviceProcess) streamClosed(t *task) {
+// willEnd calls schedule.willEnd with the lock held.
+func (s *serviceProcess) willEnd(t *task) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.schedule.streamClosed(t)
+	s.schedule.willEnd(t)
 }
 
 // addStream records that a stream has been opened, and frees its worker if possible.

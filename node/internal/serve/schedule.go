@@ -43,7 +43,7 @@ type pool struct {
 	workers int     // maximum number of running calls
 	queue   int     // maximum number of queued calls
 	running int     // number of running calls
-	closing int     // number of running calls whose streams are closed; each raises the queue limit by one
+	closing int     // number of running calls that are about to end; each raises the queue limit by one
 	inInbox int     // number of calls that are queued in schedule.inbox
 	ready   backlog // calls that can start as soon as a worker is free
 }
@@ -261,9 +261,10 @@ func (s *schedule) begin(t *task) *task {
 	return t
 }
 
-// streamClosed records that a running call is about to end, because its stream is closed. This makes room for one more
-// queued call, so that a caller that immediately opens another stream waits for the worker instead of being refused.
-func (s *schedule) streamClosed(t *task) {
+// willEnd records that a running call is about to end, because its function has returned or its stream is closed. This
+// makes room for one more queued call, so that a caller that immediately calls again waits for the worker instead of
+// being refused.
+func (s *schedule) willEnd(t *task) {
 	if !t.ended && !t.closing {
 		t.closing = true
 		s.poolOf(t).closing++

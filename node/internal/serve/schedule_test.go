@@ -131,7 +131,7 @@ func (s *scheduleScript) run(words []string) (string, error) {
 	case "sent": // the blocked reply has been sent
 		s.schedule.replySent(t)
 	case "leave": // the task's stream is closed
-		s.schedule.streamClosed(t)
+		s.schedule.willEnd(t)
 	case "lost": // the caller is gone
 		s.schedule.remove(t)
 	default:

@@ -42,7 +42,7 @@ var errReopened = errors.New("the call can't be repeated, because its stream has
 func (s *serviceProcess) newStream(t *task) *stream {
 	st := &stream{service: s, task: t}
 	st.changed.L = &st.mu
-	core := streamCore{lease: lease{budget: &s.registry.streams, request: 2 * t.size}, onClose: func() { s.streamClosed(t) }}
+	core := streamCore{lease: lease{budget: &s.registry.streams, request: 2 * t.size}, onClose: func() { s.willEnd(t) }}
 	if u := t.method.upload; u != nil && u.isBytes {
 		core.lease.reserve = maxUploadChunk
 	}
