@@ -97,9 +97,17 @@ const hookTimeout = 5 * time.Second
 // runHook runs an OnStart or OnDrain hook. If the hook panics, calls runtime.Goexit, or hasn't returned when ctx is
 // done, runHook logs the failure and returns an error.
 func (n *Node) runHook(ctx context.Context, name string, f func()) error {
-	err := safe.Run(ctx, func() error { f(); return nil })
+	err := safe.Run(ctx, hook(f).run)
 	safe.Log(n.log, name, err)
 	return process.Crashed(err)
+}
+
+// hook is an OnStart or OnDrain hook. The type lets the runtime's Stop method find a running hook on the stack.
+type hook func()
+
+func (h hook) run() error {
+	h()
+	return nil
 }
 
 // leaveDelay is how long Drain keeps accepting calls after the OnDrain hooks have run. A caller may have picked this

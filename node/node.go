@@ -229,6 +229,7 @@ func (n *Node) startProcesses(context.Context) (err error) {
 	n.services = n.newServices()
 	host := ergo.Host{
 		Cookie: n.cfg.Cookie, MaxFrame: n.cfg.MaxFrame, Events: &n.hub, Connect: n.connect, Shutdown: n.Shutdown, Done: n.done,
+		Awaited: []any{serve.WorkerFunc(), (*Node).runExported, hook.run},
 	}
 	if err := n.ergo.Attach(n.processes, n.peers, host); err != nil {
 		return fmt.Errorf("connect the Ergo runtime: %w", err)
@@ -254,8 +255,9 @@ func (n *Node) Addr() net.Addr { return n.listener.Addr() }
 func (n *Node) Events() *events.Hub { return &n.hub }
 
 // Runtime returns this node as an Ergo node, on which a program can start actors and applications. Actors get the same
-// value from their Node method. Its Stop method calls [Node.Shutdown]; when called from an actor, Stop returns without
-// waiting. Methods that Erlang's protocol cannot support return gen.ErrUnsupported; docs/ergo.md lists them.
+// value from their Node method. Its Stop method calls [Node.Shutdown]; when called from an actor, a service, an exported
+// function or a hook, Stop returns without waiting. Methods that Erlang's protocol cannot support return
+// gen.ErrUnsupported; docs/ergo.md lists them.
 //
 // An actor that panics is terminated. An actor that calls runtime.Goexit, as t.FailNow does, is not: it stays
 // alive but handles no further messages. An actor's debug messages are only logged after Log().SetLevel. If an

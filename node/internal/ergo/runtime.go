@@ -67,6 +67,9 @@ type Host struct {
 	Connect  func(context.Context, gen.Atom) (*peers.Conn, error)
 	Shutdown func(context.Context) error
 	Done     <-chan struct{} // closed when Shutdown has finished
+
+	// Awaited lists the functions that run user code which Shutdown waits for, other than actors and applications.
+	Awaited []any
 }
 
 // Attach connects the Runtime to the rest of its node. Call it once, before any process runs.

@@ -18,8 +18,7 @@ func (r *Runtime) Stop() { r.stopHost(gen.DefaultShutdownTimeout) }
 func (r *Runtime) StopForce() { r.stopHost(0) }
 
 // stopHost shuts the node down, and kills the processes that remain after limit. It waits for the shutdown to finish,
-// unless it is called from an actor or an exported function. Waiting there would deadlock, because the shutdown waits for
-// them.
+// unless it is called from code that the shutdown waits for.
 func (r *Runtime) stopHost(limit time.Duration) {
 	go func() { // exits when the node has stopped
 		// Cancel with a timer instead of setting a deadline, because Shutdown would use a deadline to drain for longer.
@@ -28,19 +27,17 @@ func (r *Runtime) stopHost(limit time.Duration) {
 		defer time.AfterFunc(limit, cancel).Stop()
 		_ = r.host.Shutdown(ctx) // it only fails if ctx is canceled
 	}()
-	if !shutdownWaitsForCaller() {
+	if !r.shutdownWaitsForCaller() {
 		r.Wait()
 	}
 }
 
-// shutdownWaitsForCaller reports whether the current goroutine runs a callback of an actor or an application, or an exported
-// function. Only the stack can show that: user code calls Stop, which takes no arguments, on the one gen.Node that the whole
+// shutdownWaitsForCaller reports whether the current goroutine runs a callback of an actor or an application, or one of
+// Host.Awaited. Only the stack can show that: user code calls Stop, which takes no arguments, on the one gen.Node that the whole
 // program shares.
-func shutdownWaitsForCaller() bool {
-	return safe.Inside(
-		(*behavior).ProcessInit, (*behavior).ProcessRun, (*behavior).ProcessTerminate,
-		application.Terminate, (*process.Function).Call,
-	)
+func (r *Runtime) shutdownWaitsForCaller() bool {
+	callbacks := []any{(*behavior).ProcessInit, (*behavior).ProcessRun, (*behavior).ProcessTerminate, application.Terminate}
+	return safe.Inside(append(callbacks, r.host.Awaited...)...)
 }
 
 // Wait implements gen.Node. It returns when the whole node has shut down.
