@@ -289,7 +289,8 @@ func (n *Node) Require(name string) { n.ergo.Require(gen.Atom(name)) }
 // Shutdown stops the node gracefully. It first drains the node (see [Node.Drain]). It then stops discovery,
 // terminates processes with reason shutdown, flushes and closes the connections, and closes the event
 // subscriptions. Shutdown returns once the node's goroutines have exited, its sockets are closed and its name
-// has been released in epmd.
+// has been released in epmd. If messages are queued for a node that is still being dialed, Shutdown waits up to three
+// seconds for that connection.
 //
 // Draining may take Config.DrainTime, but no more than three quarters of the time until the deadline of ctx. If
 // DrainTime is zero and ctx has no deadline, the limit is ten seconds. If ctx is done before the shutdown is complete,
@@ -319,6 +320,7 @@ func (n *Node) stop(ctx context.Context) error {
 	}
 	n.drainWithin(ctx)
 	n.kernel.Flush(ctx)
+	n.awaitDials(ctx)
 	n.refuseNewWork()
 
 	n.processes.Jobs.Stop(ctx)
@@ -340,6 +342,21 @@ func (n *Node) stop(ctx context.Context) error {
 	err := ctx.Err()
 	n.release(ctx)
 	return err
+}
+
+// dialTime is how long Shutdown waits for a connection that has messages queued. A connection that is up gets as long to
+// write its queue; see dist.Conn.Close.
+const dialTime = 3 * time.Second
+
+// awaitDials waits for the connections that queued messages need, using at most half of the time until ctx's deadline.
+func (n *Node) awaitDials(ctx context.Context) {
+	limit := dialTime
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = min(limit, time.Until(deadline)/2)
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	n.peers.AwaitDials(ctx)
 }
 
 // flushConnections lets large messages leave, using at most three quarters of the time until ctx's deadline.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"syscall"
 	"time"
 
@@ -54,6 +55,46 @@ func (ps *Peers) Connect(ctx context.Context, name gen.Atom, claim bool) (*Conn,
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+}
+
+// AwaitDials waits for the current attempts to connect that have messages or exit signals queued, or until ctx is done.
+// Call it before Stop, which would drop those signals.
+func (ps *Peers) AwaitDials(ctx context.Context) {
+	for _, c := range ps.futureConns() {
+		if !c.holdsMessages() {
+			continue
+		}
+		select {
+		case <-c.ready:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// futureConns returns the connections that still queue their signals.
+func (ps *Peers) futureConns() []*Conn {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	var conns []*Conn
+	for _, p := range ps.all {
+		if p.next != nil {
+			conns = append(conns, p.next)
+		}
+		if p.conn != nil && !p.conn.isOpen.Load() {
+			conns = append(conns, p.conn)
+		}
+	}
+	return conns
+}
+
+// holdsMessages reports whether a message or an exit signal is queued until the connection is up.
+func (c *Conn) holdsMessages() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.ContainsFunc(c.waiting, func(sig dist.Signal) bool {
+		return sig.Kind == dist.KindSend || sig.Kind == dist.KindExit2
+	})
 }
 
 // attempt returns the current attempt to connect to a peer that is not up, and starts one if necessary. The caller
