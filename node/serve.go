@@ -37,7 +37,8 @@ import (
 //
 // The service is a process, so it can be monitored and linked to. It keeps running when a linked process exits. If
 // another process stops it, for example with GenServer.stop, the reason is logged and the service is restarted with a
-// new pid. Any node may call the service unless Config.Permissions mentions it.
+// new pid. GenServer.stop waits for earlier casts and messages, and cancels running calls. sys:get_state/1 waits for the
+// earlier casts and messages of its caller. Any node may call the service unless Config.Permissions mentions it.
 //
 // rpc:server_call/4 and rpc:multi_server_call/3 hang unless the service sends {Wrapper, Node, Reply} itself.
 //

@@ -103,12 +103,43 @@ func (r actors) Exit(e process.Exit) error {
 
 // Inspect asks the process for the result of its HandleInspect method.
 func (r actors) Inspect(in *process.Inbound) {
+	r.failIfUndelivered(in, r.exitWatcher.Forward(in.To, inspectRequest(in), gen.MessagePriorityMax))
+}
+
+// InspectInOrder implements kernel.Ordered.
+func (r actors) InspectInOrder(in *process.Inbound) {
+	r.failIfUndelivered(in, r.forwardInOrder(in.To, inspectRequest(in)))
+}
+
+func inspectRequest(in *process.Inbound) *gen.MailboxMessage {
 	m := gen.TakeMailboxMessage()
 	m.From = in.From
 	m.Ref = in.Ref
 	m.Type = gen.MailboxMessageTypeInspect
 	m.Message = []string(nil)
-	r.failIfUndelivered(in, r.exitWatcher.Forward(in.To, m, gen.MessagePriorityMax))
+	return m
+}
+
+// StopInOrder implements kernel.Ordered. It sends an exit signal in the name of the actor's parent, because that is the
+// only one that an actor can't trap.
+func (r actors) StopInOrder(in *process.Inbound, reason error) {
+	m := gen.TakeMailboxMessage()
+	m.From = r.PID()
+	if b, ok := r.behaviors.Load(in.To); ok {
+		m.From = b.(*behavior).parent
+	}
+	m.Type = gen.MailboxMessageTypeExit
+	m.Message = gen.MessageExitPID{PID: r.PID(), Reason: reason}
+	_ = r.forwardInOrder(in.To, m) // fails if the actor has already exited
+}
+
+// forwardInOrder puts m into the queue for ordinary messages. If that is full, m overtakes it rather than being lost.
+func (r actors) forwardInOrder(to gen.PID, m *gen.MailboxMessage) error {
+	err := r.exitWatcher.Forward(to, m, gen.MessagePriorityNormal)
+	if errors.Is(err, gen.ErrProcessMailboxFull) {
+		return r.exitWatcher.Forward(to, m, gen.MessagePriorityMax)
+	}
+	return err
 }
 
 // deadline returns the time at which an actor's call with this reference times out, or zero if it has no timeout. Ergo

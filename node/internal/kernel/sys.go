@@ -27,7 +27,7 @@ func (k *Kernel) Sys(in *process.Inbound, target process.Target) {
 			return
 		}
 		in.Post(gen.Atom("ok")) // reply first, because proc_lib:stop/3 fails if the process exits before it replies
-		k.table.Stop(in.To, process.ReasonError(tuple[1]))
+		k.terminate(in, target, process.ReasonError(tuple[1]))
 	case tag == "timed_out":
 		caller, _ := tuple[1].(gen.PID)
 		if h, ok := target.(TimeoutHandler); ok {
@@ -39,10 +39,40 @@ func (k *Kernel) Sys(in *process.Inbound, target process.Target) {
 			p.state, _ = state.(map[string]string)
 			return p.reply(command)
 		}
-		target.Inspect(in)
+		inspect(in, target)
 	default:
 		in.Post(p.reply(command))
 	}
+}
+
+// Ordered is a Target that handles its messages some time after they were delivered. As in a gen_server, sys:terminate/2
+// and sys:get_state/1 must not overtake those messages. The methods must not block.
+type Ordered interface {
+	process.Target
+
+	// StopInOrder makes the process in.To exit with reason, once it has handled the earlier messages. The request has
+	// already been answered.
+	StopInOrder(in *process.Inbound, reason error)
+
+	// InspectInOrder is like Inspect, but replies once the process has handled the earlier messages from in.From.
+	InspectInOrder(in *process.Inbound)
+}
+
+func (k *Kernel) terminate(in *process.Inbound, target process.Target, reason error) {
+	if ordered, ok := target.(Ordered); ok {
+		ordered.StopInOrder(in, reason)
+		return
+	}
+	k.table.Stop(in.To, reason)
+}
+
+// inspect asks target for its state. sys:get_status/1 doesn't wait for messages, so it can show a process that has a backlog.
+func inspect(in *process.Inbound, target process.Target) {
+	if ordered, ok := target.(Ordered); ok && in.Request == gen.Atom("get_state") {
+		ordered.InspectInOrder(in)
+		return
+	}
+	target.Inspect(in)
 }
 
 // sysProcess holds what the replies to system messages report about a process. The state of an Ergo actor can't be read

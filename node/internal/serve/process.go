@@ -61,7 +61,9 @@ func (s *serviceProcess) accept(t *task) bool {
 	t.round = s.roundOf(t)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.received++
+	if t.system == nil {
+		s.received++
+	}
 	delete(s.latest, t.from())
 	if !s.schedule.add(t) {
 		return false
@@ -99,6 +101,10 @@ func (s *serviceProcess) startWorkers() {
 
 // reject replies to a call with {error, overloaded}. For a message, it only counts the drop.
 func (s *serviceProcess) reject(t *task) {
+	if t.system != nil {
+		go t.system() // runs out of order rather than being lost; exits when the service stops, at the latest
+		return
+	}
 	if t.call == nil {
 		s.registry.cfg.Processes.CountDropped(gen.ErrProcessMailboxFull)
 		return
@@ -130,9 +136,12 @@ func (s *serviceProcess) work(t *task) {
 }
 
 func (s *serviceProcess) run(t *task) {
-	if t.call != nil {
+	switch {
+	case t.call != nil:
 		s.runCall(t)
-	} else {
+	case t.system != nil:
+		t.system()
+	default:
 		s.runMessage(t.message)
 	}
 }
@@ -320,6 +329,13 @@ func (s *serviceProcess) openStreams() []*stream {
 	return slices.Collect(maps.Keys(s.streams))
 }
 
+// hasMessagesFrom reports whether a message from sender is queued or being handled.
+func (s *serviceProcess) hasMessagesFrom(sender gen.PID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.schedule.pending[sender] > 0
+}
+
 // load returns the number of running calls (including open streams), queued calls and queued messages.
 func (s *serviceProcess) load() (running, waiting, messages int) {
 	s.mu.Lock()
@@ -442,6 +458,8 @@ func (s *serviceProcess) discard() {
 	for _, t := range waiting {
 		if t.call != nil {
 			t.call.Drop(nil)
+		} else if t.system != nil {
+			t.system()
 		}
 	}
 	if cfg := &s.registry.cfg; count > 0 && cfg.Processes.Drainer.Draining() {

@@ -54,6 +54,7 @@ type task struct {
 	call    *process.Inbound // nil for a message
 	message *process.Message // nil for a call
 	method  *method          // nil for a message, an unknown method, or a call to a single-function service
+	system  func()           // runs instead of the service's function for a message; see queueSystem
 	size    int
 	pool    *pool // nil if the task uses the service's shared workers
 	inline  bool  // see startInline
