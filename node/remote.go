@@ -80,6 +80,9 @@ func (n *Node) sendAs(ctx context.Context, from gen.PID, to, message any) error 
 		return gen.ErrNoConnection
 	}
 	sig.Token = process.TraceOf(ctx).Token()
+	if node == n.name {
+		n.services.NoteSend(ctx, &sig)
+	}
 	return n.signal(ctx, node, &sig)
 }
 
@@ -213,11 +216,12 @@ func (n *Node) callAs(ctx context.Context, from gen.PID, to, request, reply any)
 
 func (n *Node) callTo(ctx context.Context, node gen.Atom, call dist.Signal, reply any) error {
 	if node == n.name {
-		done, err := n.services.BeginCall(ctx, &call)
+		local, done, err := n.services.BeginCall(ctx, &call)
 		if err != nil {
 			return err
 		}
 		defer done()
+		ctx = local
 	}
 	c, err := n.connection(ctx, node)
 	if err != nil {

@@ -30,6 +30,9 @@ import (
 // in a GenServer, so handle can keep state without locking. If a node stops reading its replies, its requests may be
 // overtaken by requests from other nodes.
 //
+// While a function handles a cast or a message, it can call its own service if it passes on its context. The call then
+// doesn't wait for other messages. It fails with gen.ErrNotAllowed if the function has first sent a message to the service.
+//
 // The context is canceled when the caller times out, exits or disconnects. [Caller] returns the caller's pid. If
 // handle panics or calls runtime.Goexit, as t.FailNow does, the reason and stack trace are logged, and the caller
 // exits with them as if a GenServer had crashed. Other calls are not affected. As in any Go program, a panic in a

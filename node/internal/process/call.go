@@ -1,6 +1,7 @@
 package process
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -20,6 +21,8 @@ type Inbound struct {
 	Ref     gen.Ref  // identifies the call on this node
 	Request any      // a term, or an etf.Raw; see Message.Body
 	Trace   *Trace   // nil if the call has no trace token
+
+	Context context.Context // what a caller on this node has passed to Table.Call; nil for other callers
 
 	Conn    *peers.Conn    // the connection on which the call arrived; nil if the caller is a local actor
 	Convert func(any) any  // applied to the reply before it is sent; may be nil
@@ -83,6 +86,11 @@ func (t *Table) call(c *peers.Conn, m *Message, e envelope) {
 		Conn:    c,
 		table:   t,
 		back:    returnPath{tag: from.tag, alias: from.alias},
+	}
+	if c.IsSelf() {
+		if o, ok := c.Ours.Get(from.monitor).(*Outbound); ok {
+			in.Context = o.ctx
+		}
 	}
 	in.claimMonitor(from.monitor)
 	if in.monitor == nil {

@@ -21,9 +21,10 @@ type Outbound struct {
 	ref     gen.Ref      // identifies the monitor, and is the tag of a gen_server call
 	done    func(Result) // called once, from any goroutine; must not block
 	once    sync.Once
-	expiry  *time.Timer // may be nil
-	trace   *Trace      // may be nil
-	monitor struct {    // has a lock, because an erpc call sets the pid later, when the spawn reply arrives
+	expiry  *time.Timer     // may be nil
+	trace   *Trace          // may be nil
+	ctx     context.Context // see Inbound.Context; may be nil
+	monitor struct {        // has a lock, because an erpc call sets the pid later, when the spawn reply arrives
 		sync.Mutex
 		dist.Signal      // KindInvalid until the pid is known
 		canceled    bool // the call was canceled before the pid was known
@@ -88,6 +89,7 @@ func (r Result) storeReason(v any) error {
 // (From) and the request (Message). If ctx is done before the reply arrives, the call is canceled.
 func (t *Table) Call(ctx context.Context, c *peers.Conn, to dist.Signal) (Result, error) {
 	o, message := t.newCall(c, to)
+	o.ctx = ctx
 	o.trace = TraceOf(ctx)
 	message.Token = o.trace.Token()
 	return o.await(ctx, &o.monitor.Signal, message)

@@ -79,19 +79,33 @@ func (t *turn) awaitEnd(ctx context.Context) bool {
 	return false
 }
 
-// BeginCall records that a function is calling a service on this node. Call done when the call has finished. BeginCall
-// fails if the called service's only worker is waiting for the calling function, which would be a deadlock.
-func (r *Registry) BeginCall(ctx context.Context, to *dist.Signal) (done func(), err error) {
-	caller, ok := ctx.Value(turnKey{}).(*turn)
-	if !ok || caller.isOver() {
-		return func() {}, nil
+// BeginCall records that a process on this node is being called, and returns the context for the call. Call done when the
+// call has finished. BeginCall fails if the called service is waiting for the calling function, which would be a deadlock.
+func (r *Registry) BeginCall(ctx context.Context, call *dist.Signal) (_ context.Context, done func(), err error) {
+	called := r.find(r.nameOf(call))
+	if called == nil {
+		return ctx, func() {}, nil
 	}
-	name := to.ToName
+	if ctx, err = called.admitReentry(ctx, call.From); err != nil {
+		return nil, nil, err
+	}
+	done, err = r.beginWait(ctx, called.service)
+	return ctx, done, err
+}
+
+// nameOf returns the registered name of the local process that a signal is addressed to, or "".
+func (r *Registry) nameOf(to *dist.Signal) gen.Atom {
 	if to.Target == dist.ToPID {
-		name = r.cfg.Processes.NameOf(to.To)
+		return r.cfg.Processes.NameOf(to.To)
 	}
-	called := r.find(name)
-	if called == nil || called.workers > 1 {
+	return to.ToName
+}
+
+// beginWait records a call from one single-worker service to another. It fails if the called service's only worker is
+// waiting for the calling function.
+func (r *Registry) beginWait(ctx context.Context, called *service) (done func(), err error) {
+	caller, ok := ctx.Value(turnKey{}).(*turn)
+	if !ok || caller.isOver() || called.workers > 1 {
 		return func() {}, nil
 	}
 	if r.addWait(caller, called) {
@@ -100,8 +114,12 @@ func (r *Registry) BeginCall(ctx context.Context, to *dist.Signal) (done func(),
 	if caller.awaitEnd(ctx) {
 		return func() {}, nil
 	}
-	return nil, fmt.Errorf("%w (calling_self): the only worker of %[2]s is waiting for this call; "+
-		"call the Go function directly, or serve %[2]s with more workers", gen.ErrNotAllowed, string(name))
+	return nil, errOnlyWorker(called.name)
+}
+
+func errOnlyWorker(service gen.Atom) error {
+	return fmt.Errorf("%w (calling_self): the only worker of %[2]s is waiting for this call; "+
+		"call the Go function directly, or serve %[2]s with more workers", gen.ErrNotAllowed, string(service))
 }
 
 // addWait records that caller is waiting for the called service. It returns false if that would create a cycle.

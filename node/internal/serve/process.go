@@ -8,12 +8,14 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ergo.services/ergo/gen"
 
 	"gonode/dist"
 	"gonode/etf"
+	"gonode/internal/util/safe"
 	"gonode/node/internal/process"
 )
 
@@ -27,7 +29,8 @@ type serviceProcess struct {
 	ctx    context.Context // canceled when the process exits
 	cancel context.CancelFunc
 
-	discarded sync.Once // see discard
+	discarded sync.Once                  // see discard
+	handling  atomic.Pointer[messageRun] // nil unless the function for a message is running
 
 	mu       sync.Mutex
 	schedule schedule
@@ -122,7 +125,12 @@ func (s *serviceProcess) work(t *task) {
 		}
 	}()
 	process.GrowStack()
+	var goroutine uint64
 	for t != nil {
+		if t.message != nil && goroutine == 0 {
+			goroutine = safe.GoroutineID()
+		}
+		t.goroutine = goroutine
 		if t.round == late {
 			s.run(t)
 		} else {
@@ -142,7 +150,7 @@ func (s *serviceProcess) run(t *task) {
 	case t.system != nil:
 		t.system()
 	default:
-		s.runMessage(t.message)
+		s.runMessage(t.message, t.goroutine)
 	}
 }
 
@@ -259,11 +267,13 @@ func (s *serviceProcess) reply(t *task, value any) {
 	}
 }
 
-func (s *serviceProcess) runMessage(m *process.Message) {
+func (s *serviceProcess) runMessage(m *process.Message, goroutine uint64) {
 	if s.ctx.Err() != nil {
 		return // the service has stopped
 	}
-	process.Contain(func() error { return s.message(callerContext(s.ctx, m.From, m.Trace), m) }, func(err error) {
+	ctx, end := s.beginMessage(goroutine)
+	defer end()
+	process.Contain(func() error { return s.message(callerContext(ctx, m.From, m.Trace), m) }, func(err error) {
 		if crash, ok := err.(*process.Crash); ok {
 			s.registry.cfg.Processes.LogCrash("service "+s.label(m.Body), crash)
 		} else if err != nil {
@@ -360,6 +370,7 @@ func (s serviceTarget) Call(in *process.Inbound) {
 	in.Measure(s.meterOf(m))
 	t := &task{service: s.serviceProcess, call: in, method: m, size: process.SizeOf(in.Request), pool: s.pools[m]}
 	t.ctx, t.cancel = context.WithCancel(s.ctx)
+	s.inheritRun(t)
 	in.OnLost(func() { s.abandon(t) })
 	large, truncated := in.Request.(dist.TooLarge)
 	// If this node had no memory for the request, reply overloaded, so that the caller can try another node.

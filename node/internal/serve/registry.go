@@ -116,12 +116,12 @@ func (r *Registry) InterruptStreams(why error) {
 }
 
 // find returns a service by name, or nil.
-func (r *Registry) find(name gen.Atom) *service {
+func (r *Registry) find(name gen.Atom) *serviceProcess {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for s := range r.all {
 		if s.name == name {
-			return s.service
+			return s
 		}
 	}
 	return nil

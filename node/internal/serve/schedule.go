@@ -50,20 +50,22 @@ type pool struct {
 
 // task is a call or a message to a service.
 type task struct {
-	service *serviceProcess  // nil for a message
-	call    *process.Inbound // nil for a message
-	message *process.Message // nil for a call
-	method  *method          // nil for a message, an unknown method, or a call to a single-function service
-	system  func()           // runs instead of the service's function for a message; see queueSystem
-	size    int
-	pool    *pool // nil if the task uses the service's shared workers
-	inline  bool  // see startInline
-	round   round // decides whether a drain waits for the task
+	service   *serviceProcess  // nil for a message
+	call      *process.Inbound // nil for a message
+	message   *process.Message // nil for a call
+	method    *method          // nil for a message, an unknown method, or a call to a single-function service
+	system    func()           // runs instead of the service's function for a message; see queueSystem
+	size      int
+	pool      *pool // nil if the task uses the service's shared workers
+	overtakes bool  // the call doesn't wait for the messages from its sender; see reentry.go
+	inline    bool  // see startInline
+	round     round // decides whether a drain waits for the task
 
 	ctx    context.Context // nil for a message; canceled when the caller is gone or the service stops
 	cancel context.CancelFunc
 
-	stream *stream // nil unless the method takes or returns one
+	stream    *stream // nil unless the method takes or returns one
+	goroutine uint64  // the goroutine that runs a message; see messageRun
 
 	backlog    *backlog // the backlog that holds the task, or nil
 	prev, next *task    // neighbors in the backlog
@@ -165,7 +167,10 @@ func (s *schedule) add(t *task) bool {
 
 // inOrder reports whether a task must start in arrival order, and therefore has to go through the inbox.
 func (s *schedule) inOrder(t *task) bool {
-	return t.call == nil || s.workers == 1 || s.pending[t.from()] > 0
+	if t.call == nil || s.workers == 1 {
+		return true
+	}
+	return !t.overtakes && s.pending[t.from()] > 0
 }
 
 // enter chooses the backlog for a task and updates pool.inInbox. The caller must add the task to that backlog.
