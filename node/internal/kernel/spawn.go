@@ -110,6 +110,7 @@ func (s *spawn) run(ctx context.Context) {
 		s.finish(*invalid)
 		return
 	}
+	s.target.Peer = s.conn.Name
 	s.kernel.cfg.Run(process.WithTrace(ctx, s.trace), s.target, s.finish)
 }
 
@@ -167,7 +168,6 @@ func (s *spawn) parseArgs() (invalid *Outcome) {
 		s.target = Call{Module: s.module, Function: s.function, Args: listOf(args)}
 	}
 	s.target.From = s.from
-	s.target.Peer = s.conn.Name
 	return invalid
 }
 

@@ -82,7 +82,7 @@ func (t *turn) awaitEnd(ctx context.Context) bool {
 // BeginCall records that a process on this node is being called, and returns the context for the call. Call done when the
 // call has finished. BeginCall fails if the called service is waiting for the calling function, which would be a deadlock.
 func (r *Registry) BeginCall(ctx context.Context, call *dist.Signal) (_ context.Context, done func(), err error) {
-	called := r.find(r.nameOf(call))
+	called := r.receiver(call)
 	if called == nil {
 		return ctx, func() {}, nil
 	}
@@ -91,14 +91,6 @@ func (r *Registry) BeginCall(ctx context.Context, call *dist.Signal) (_ context.
 	}
 	done, err = r.beginWait(ctx, called.service)
 	return ctx, done, err
-}
-
-// nameOf returns the registered name of the local process that a signal is addressed to, or "".
-func (r *Registry) nameOf(to *dist.Signal) gen.Atom {
-	if to.Target == dist.ToPID {
-		return r.cfg.Processes.NameOf(to.To)
-	}
-	return to.ToName
 }
 
 // beginWait records a call from one single-worker service to another. It fails if the called service's only worker is

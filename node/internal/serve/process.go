@@ -26,6 +26,7 @@ const maxServiceInbox = 100_000
 // decoded by the goroutine that runs it.
 type serviceProcess struct {
 	*service
+	pid    gen.PID
 	ctx    context.Context // canceled when the process exits
 	cancel context.CancelFunc
 
@@ -339,6 +340,14 @@ func (s *serviceProcess) openStreams() []*stream {
 	return slices.Collect(maps.Keys(s.streams))
 }
 
+// isReceiver reports whether a local signal is addressed to the service.
+func (s *serviceProcess) isReceiver(sig *dist.Signal) bool {
+	if sig.Target == dist.ToName {
+		return sig.ToName == s.name
+	}
+	return sig.To.ID == s.pid.ID
+}
+
 // hasMessagesFrom reports whether a message from sender is queued or being handled.
 func (s *serviceProcess) hasMessagesFrom(sender gen.PID) bool {
 	s.mu.Lock()
@@ -363,7 +372,10 @@ func (s *serviceProcess) load() (running, waiting, messages int) {
 // serviceTarget receives the signals that are sent to a service.
 type serviceTarget struct{ *serviceProcess }
 
-func (s serviceTarget) Started(gen.PID) { s.registry.add(s.serviceProcess) }
+func (s serviceTarget) Started(pid gen.PID) {
+	s.pid = pid
+	s.registry.add(s.serviceProcess)
+}
 
 func (s serviceTarget) Call(in *process.Inbound) {
 	m := s.lookupMethod(in.Request)

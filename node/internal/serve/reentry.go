@@ -61,7 +61,11 @@ func (s *serviceProcess) inheritRun(t *task) {
 
 // NoteSend must be called before a message is sent to a process on this node.
 func (r *Registry) NoteSend(ctx context.Context, to *dist.Signal) {
-	if run := runOf(ctx); run != nil && run.service.name == r.nameOf(to) {
+	run := runOf(ctx)
+	if run == nil {
+		return
+	}
+	if s := r.receiver(to); s != nil && s.service == run.service {
 		run.hasSent.Store(true)
 	}
 }

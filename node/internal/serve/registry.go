@@ -18,6 +18,7 @@ import (
 
 	"ergo.services/ergo/gen"
 
+	"gonode/dist"
 	"gonode/node/internal/ergo"
 	"gonode/node/internal/peers"
 	"gonode/node/internal/process"
@@ -116,11 +117,19 @@ func (r *Registry) InterruptStreams(why error) {
 }
 
 // find returns a service by name, or nil.
-func (r *Registry) find(name gen.Atom) *serviceProcess {
+func (r *Registry) find(name gen.Atom) *service {
+	if s := r.receiver(&dist.Signal{Target: dist.ToName, ToName: name}); s != nil {
+		return s.service
+	}
+	return nil
+}
+
+// receiver returns the service that a local signal is addressed to, or nil.
+func (r *Registry) receiver(to *dist.Signal) *serviceProcess {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for s := range r.all {
-		if s.name == name {
+		if s.isReceiver(to) {
 			return s
 		}
 	}
