@@ -1,0 +1,97 @@
+package node_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"ergo.services/ergo/gen"
+	"github.com/stretchr/testify/require"
+
+	"gonode/etf"
+	"gonode/node"
+	"gonode/node/nodetest"
+)
+
+func TestCastThatCallsItsServiceDoesNotHang(t *testing.T) {
+	const prices, get = gen.Atom("prices"), gen.Atom("get")
+	call := func(ctx context.Context, n *node.Node) error { return n.Call(ctx, prices, get, etf.OK(nil)) }
+	withoutContext := func(_ context.Context, n *node.Node) error { return call(context.Background(), n) }
+	for _, tt := range []struct {
+		name    string
+		workers int
+		refresh func(context.Context, *node.Node) error
+		want    error
+	}{
+		{"with its context", 100, call, nil},
+		{"in another goroutine", 100, func(ctx context.Context, n *node.Node) error {
+			result := make(chan error)
+			go func() { result <- call(ctx, n) }() // exits when the call returns
+			return <-result
+		}, nil},
+		{"through another service", 100, func(ctx context.Context, n *node.Node) error {
+			return n.Call(ctx, gen.Atom("relay"), get, etf.OK(nil))
+		}, nil},
+		{"after a cast to itself", 100, func(ctx context.Context, n *node.Node) error {
+			if err := n.Cast(ctx, prices, get); err != nil {
+				return err
+			}
+			return call(ctx, n)
+		}, gen.ErrNotAllowed},
+		{"without its context", 100, withoutContext, gen.ErrNotAllowed},
+		{"with one worker", 1, call, gen.ErrNotAllowed},
+		{"with one worker and without its context", 1, withoutContext, gen.ErrNotAllowed},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := nodetest.Start(t)
+				results := make(chan error, 2)
+				require.NoError(t, node.ServeMethods(n, "prices", node.Methods{
+					"get":     func() {},
+					"refresh": func(ctx context.Context) { results <- tt.refresh(ctx, n) },
+				}, node.Workers(tt.workers)))
+				require.NoError(t, node.ServeMethods(n, "relay", node.Methods{
+					"get": func(ctx context.Context) error { return call(ctx, n) },
+				}))
+
+				begin := time.Now()
+				for range cap(results) {
+					require.NoError(t, n.Cast(t.Context(), prices, gen.Atom("refresh")))
+				}
+				for range cap(results) {
+					require.ErrorIs(t, <-results, tt.want)
+				}
+				require.Zero(t, time.Since(begin))
+			})
+		})
+	}
+}
+
+// The caller is the function for a cast too, but to another service.
+func TestCallSeesTheEarlierCastOfItsGoroutine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.Start(t)
+		count := 0
+		require.NoError(t, node.ServeMethods(n, "counter", node.Methods{
+			"add": func() { time.Sleep(time.Second); count++ },
+			"get": func() int { return count },
+		}))
+		seen := make(chan int, 1)
+		addAndGet := func(ctx context.Context) error {
+			var got int
+			defer func() { seen <- got }()
+			if err := n.Cast(ctx, gen.Atom("counter"), gen.Atom("add")); err != nil {
+				return err
+			}
+			synctest.Wait()
+			return n.Call(ctx, gen.Atom("counter"), gen.Atom("get"), etf.OK(&got))
+		}
+		require.NoError(t, node.ServeMethods(n, "client", node.Methods{"run": addAndGet}))
+
+		require.NoError(t, addAndGet(t.Context()))
+		require.Equal(t, 1, <-seen)
+		require.NoError(t, n.Cast(t.Context(), gen.Atom("client"), gen.Atom("run")))
+		require.Equal(t, 2, <-seen)
+	})
+}
