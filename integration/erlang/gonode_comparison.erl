@@ -32,8 +32,16 @@ perform({echo, Value}) -> Value;
 perform({self, _}) -> self();
 perform({write, Pid}) -> timer:sleep(2), Pid ! written;
 perform({ask, Pid}) -> gen_server:call(Pid, question, infinity);
-perform({reenter, Pid}) -> Pid ! {reentered, outcome(fun() -> gen_server:call(self(), {echo, 1}) end)};
+perform({reenter, Pid}) -> Pid ! {reentered, call_self()};
 perform({crash, _}) -> error(crash).
+
+%% The call exits with calling_self, or with timeout on OTP 23.
+call_self() ->
+    try gen_server:call(self(), {echo, 1}, 100) of
+        _ -> answered
+    catch
+        exit:_ -> failed
+    end.
 
 %%% The scenarios.
 
