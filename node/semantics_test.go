@@ -21,6 +21,8 @@ func TestClosedMailboxHasFreedItsName(t *testing.T) {
 			box, err := n.Mailbox("importer")
 			require.NoError(t, err)
 			box.CloseWith(nil)
+			_, err = n.Whereis(t.Context(), n.Name(), "importer")
+			require.ErrorIs(t, err, gen.ErrProcessUnknown)
 			box.Close()
 			_, err = box.Receive(t.Context())
 			require.ErrorIs(t, err, gen.TerminateReasonNormal)
@@ -110,6 +112,7 @@ func TestDecodingErrorOfUserCodeKeepsTheConnection(t *testing.T) {
 		require.NoError(t, n.Export("session", "read", func(stored []byte) error { return etf.Unmarshal(stored, new(any)) }))
 		require.NoError(t, n.Export("session", "take", func(storedTerm) {}))
 		require.NoError(t, node.ServeMethods(n, "session", node.Methods{"take(stored)": func(storedTerm) {}}))
+		synctest.Wait()
 		before := n.Nodes()[0].ConnectionID
 
 		truncated := []byte{131, 104}
