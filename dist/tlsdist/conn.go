@@ -120,3 +120,12 @@ type readerConn struct {
 
 // Read implements net.Conn.
 func (c *readerConn) Read(b []byte) (int, error) { return c.r.Read(b) }
+
+// CloseWrite shuts down the writing side of the connection, if the underlying connection supports that.
+func (c *readerConn) CloseWrite() error {
+	half, ok := c.Conn.(interface{ CloseWrite() error })
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	return half.CloseWrite()
+}
