@@ -63,3 +63,14 @@ func TestForwardedCallOpensStreamForItsCaller(t *testing.T) {
 		require.Equal(t, []int{1}, items)
 	})
 }
+
+func TestForwardedRPCNeedsThePermissionOfItsRouter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, router := nodetest.Pair(t, func(c *node.Config) { c.Permissions = []node.Permission{{Nodes: []string{"admin@*"}}} })
+		require.NoError(t, n.Export("prices", "reset", func() {}))
+		admin := mailboxOn(t, "admin@127.0.0.1")
+
+		request := etf.Tuple{gen.Atom("call"), gen.Atom("prices"), gen.Atom("reset"), etf.List{}, admin.PID()}
+		require.Contains(t, etf.Format(forwardCall(t, n, router, admin, "rex", request)), "not_allowed")
+	})
+}

@@ -210,7 +210,7 @@ func (n *Node) runExported(ctx context.Context, call kernel.Call, done func(kern
 		done(o)
 		return
 	}
-	if !n.mayCallExported(call.From.Node, call.Module, call.Function) {
+	if !n.mayCallExported(call.Peer, call.Module, call.Function) {
 		done(call.Denied())
 		return
 	}
