@@ -95,7 +95,7 @@ func (m *Message) Reply(to gen.PID, message any) error {
 	if m.Conn == nil || to.Node == "" {
 		return nil
 	}
-	sig := &dist.Signal{Kind: dist.KindSend, From: m.To, To: to, Token: m.Trace.Token(), Message: message}
+	sig := &dist.Signal{Kind: dist.KindSend, Reply: true, From: m.To, To: to, Token: m.Trace.Token(), Message: message}
 	return m.Conn.Towards(to.Node).Post(sig)
 }
 
