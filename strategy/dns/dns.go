@@ -111,7 +111,7 @@ func (s *Strategy) Check() error {
 func (s *Strategy) node(q Query, t target) strategy.Node {
 	configured := cmp.Or(q.Basename, s.Basename)
 	n := strategy.Node{
-		Origin:   fmt.Sprintf("%s record of %s", q.Type, q.Name),
+		Origin:   q.origin(),
 		Basename: cmp.Or(configured, "*"),
 	}
 	alive := n.Basename
@@ -178,6 +178,9 @@ func (s *Strategy) lookup(ctx context.Context, q Query) (nodes []strategy.Node, 
 	}
 	if err != nil {
 		err = fmt.Errorf("dns: %s records: %w", q.Type, err)
+	}
+	if err != nil && len(s.Queries) > 1 { // the results of the other queries are complete
+		err = &hosts.PartError{Origin: q.origin(), Err: err}
 	}
 	return nodes, err
 }
@@ -256,6 +259,9 @@ type Query struct {
 	// their host names. It requires TypeSRV.
 	ByAddress bool `config:"by_address" default:"false"`
 }
+
+// origin returns the Origin of the nodes that q finds.
+func (q Query) origin() string { return fmt.Sprintf("%s record of %s", q.Type, q.Name) }
 
 func (q Query) check(report func(field, problem string)) {
 	const srvOnly = "is for SRV records only: set Type to SRV, or leave it out"

@@ -3,7 +3,6 @@ package engine
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -37,9 +36,9 @@ const (
 	maxDecisions = 10_000    // decisions waiting to be published
 )
 
-// core decides when to dial each node and which nodes to disconnect. This file handles nodes, and core_source.go handles
-// the results of sources. The core does no I/O and has no clock, lock or goroutine. The engine passes it each event with
-// a timestamp, and then calls core.tick to get the next actions.
+// core decides when to dial each node and which nodes to disconnect. This file handles dials, core_prune.go disconnects,
+// and core_source.go the results of sources. The core does no I/O and has no clock, lock or goroutine. The engine passes it
+// each event with a timestamp, and then calls core.tick to get the next actions.
 type core struct {
 	self       string
 	prune      Prune
@@ -58,6 +57,8 @@ type core struct {
 	missing int             // number of nodes that should be connected but are not
 	failing int             // number of missing nodes with at least one failed dial
 
+	generation int // counts the reloads, and the restarts of failed strategies
+
 	shortage  outage          // fewer than minMembers are connected
 	hadEnough bool            // minMembers have been connected at some time
 	skips     map[skip]outage // the nodes that are left out; see checkSkipped
@@ -70,9 +71,11 @@ type core struct {
 // target is the state of one node. The core keeps it for a while after the node is down and no longer listed.
 type target struct {
 	name    string
-	own     string            // the node's real name, if it differs from name; see rename
-	wants   []Want            // one for each source that lists the node; sorted by source name, with the mesh last
+	wants   []Want            // one for each name under which a source lists the node; see sortWants
 	history []events.Decision // recent decisions, oldest first
+
+	alias    alias // set if name leads to a node with another name
+	hadAlias bool  // another name has led to this node
 
 	up      bool
 	hidden  bool // a hidden node does not count as a member
@@ -80,8 +83,11 @@ type target struct {
 	byHost  bool // a source has listed the node with strategy.BasisHost or BasisPattern
 	via     Via
 	since   time.Time // when it came up or went down; zero if it was never up
+	lost    time.Time // when it last went down
 	flaps   int       // consecutive connections that lasted less than stableAfter
 	dialing bool
+	untried bool          // no dial has ended since the node was listed
+	dial    dialStart     // the current or last dial
 	quota   quota         // the quota that the current dial counts against
 	backoff time.Duration // the last wait, before jitter
 	next    time.Time     // when to dial; meaningless while up or dialing
@@ -92,11 +98,19 @@ type target struct {
 	outage   outage
 
 	unwantedSince time.Time // when the last non-mesh source dropped the node; zero if one lists it, or none ever did
+	handover      handover  // set if a reload or restart may be the only reason why the node was dropped
+	servedUntil   time.Time // see Engine.Serving
 	disconnecting bool
 	pruned        bool   // the node was pruned, and hasn't reconnected since
 	kept          string // why the node stays connected although no source lists it, as last reported
 
 	cluster string // the source with Form that lists the node, if any; a dropped node keeps this until it disconnects
+}
+
+// dialStart describes the beginning of a dial.
+type dialStart struct {
+	began   time.Time
+	address string // from core.address
 }
 
 func newCore(self string, random func() float64) *core {
@@ -170,6 +184,8 @@ func (c *core) cameUp(name string, via Via, hidden bool, now time.Time) {
 	t.pruned = false
 	t.kept = ""
 	c.record(t, events.Decision{Time: now, Kind: KindConnected, Reason: "by " + via.phrase()})
+	c.forgetAlias(t, now)
+	c.reviewAliases(t, now)
 }
 
 // claimed marks the connection to name as used by the application.
@@ -188,6 +204,7 @@ func (c *core) wentDown(name string, now time.Time) {
 	stable := now.Sub(t.since) >= stableAfter
 	t.up = false
 	t.since = now
+	t.lost = now
 	host := hostOf(name)
 	c.hosts[host]--
 	if c.hosts[host] == 0 {
@@ -214,11 +231,19 @@ func (c *core) dialed(name string, err error, now time.Time) {
 		return
 	}
 	t.dialing = false
+	t.untried = false
 	if t.up {
 		return
 	}
 	if renamed, ok := errors.AsType[*OwnNameError](err); ok {
-		c.rename(t, renamed, now)
+		// An alias of the local node is never checked, so it must not stem from a stale record.
+		if renamed.Name != c.self || !c.mayResolveStale(t) {
+			c.rename(t, renamed, now)
+			return
+		}
+	}
+	if t.alias.own != "" {
+		c.checkFailed(t, err, now)
 		return
 	}
 	if _, ok := errors.AsType[*ReplacedError](err); ok {
@@ -321,17 +346,25 @@ func (c *core) forget(now time.Time) {
 		if t.up || t.dialing {
 			continue
 		}
+		c.forgetUnusedAlias(t)
 		if len(t.wants) == 0 && !c.isReplaced(t) {
 			idle = append(idle, t)
 		}
 	}
-	last := func(t *target) time.Time { return t.history[len(t.history)-1].Time }
-	slices.SortFunc(idle, func(a, b *target) int { return last(b).Compare(last(a)) })
+	slices.SortFunc(idle, func(a, b *target) int { return b.lastDecided().Compare(a.lastDecided()) })
 	for i, t := range idle {
-		if i >= maxForgotten || now.Sub(last(t)) >= rememberFor {
+		if i >= maxForgotten || now.Sub(t.lastDecided()) >= rememberFor {
 			delete(c.targets, t.name)
 		}
 	}
+}
+
+// lastDecided returns the time of the last decision about t, or the zero time.
+func (t *target) lastDecided() time.Time {
+	if len(t.history) == 0 {
+		return time.Time{}
+	}
+	return t.history[len(t.history)-1].Time
 }
 
 // countMissing updates c.missing and c.failing.
@@ -361,7 +394,7 @@ func (c *core) dialAll(now time.Time, o *actions) {
 			busy[t.quota]++
 			continue
 		}
-		if !t.isMissing() {
+		if !t.isMissing() && !c.needsCheck(t) {
 			continue
 		}
 		if at := c.dialAt(t); at.After(now) {
@@ -374,6 +407,7 @@ func (c *core) dialAll(now time.Time, o *actions) {
 	for _, t := range due {
 		if c.takeQuota(t, busy) {
 			t.dialing = true
+			t.dial = dialStart{began: now, address: c.address(t.name)}
 			o.dial = append(o.dial, t.name)
 		}
 	}
@@ -417,7 +451,7 @@ func (t *target) dialClass() dialClass {
 // takeQuota counts a dial of t against the quota of one of its sources. It returns false if all those quotas are used
 // up.
 func (c *core) takeQuota(t *target, busy map[quota]int) bool {
-	for _, w := range t.wants {
+	for _, w := range c.targets[c.ownName(t.name)].wants {
 		q := quota{w.Source, t.dialClass()}
 		if busy[q] < c.maxDials {
 			busy[q]++
@@ -444,7 +478,7 @@ func (c *core) dialAt(t *target) time.Time { return later(t.next, c.leavingUntil
 // time. A node seems to have left if its sources have dropped it. The same goes for a node that went down and that all its
 // sources omit from their latest results, even though those results are still unconfirmed (see suspectFor).
 func (c *core) leavingUntil(t *target) time.Time {
-	if t.isDropped() {
+	if t.isDropped() && t.alias.own == "" {
 		return t.unwantedSince.Add(leaveFor)
 	}
 	var until time.Time
@@ -502,63 +536,4 @@ func (c *core) members() int {
 		}
 	}
 	return count
-}
-
-// pruneAll decides whether to disconnect each connected node that is no longer listed.
-func (c *core) pruneAll(now time.Time, o *actions) {
-	var unwanted []*target
-	for _, t := range c.targets {
-		if t.up && !t.disconnecting && t.isDropped() {
-			unwanted = append(unwanted, t)
-		}
-	}
-	slices.SortFunc(unwanted, func(a, b *target) int { return strings.Compare(a.name, b.name) })
-	for _, t := range unwanted {
-		reason := c.whyKeep(t, now, o)
-		if reason == "" {
-			t.disconnecting = true
-			t.pruned = true
-			o.disconnect = append(o.disconnect, t.name)
-		} else if reason != t.kept {
-			t.kept = reason
-			c.record(t, events.Decision{Time: now, Kind: KindKept, Reason: reason})
-		}
-	}
-}
-
-// whyKeep returns why a node that is no longer listed stays connected, or "" if it is to be disconnected now.
-func (c *core) whyKeep(t *target, now time.Time, o *actions) string {
-	due := t.unwantedSince
-	if c.prune > PruneNow {
-		due = due.Add(time.Duration(c.prune))
-	}
-	switch {
-	case t.via == ViaPeer:
-		return "it connected to us"
-	case t.via == ViaApplication:
-		return "the application uses the connection"
-	case c.prune <= PruneNever:
-		return "prune is " + c.prune.String()
-	case due.After(now):
-		o.wakeAt(due)
-		return "prune is " + c.prune.String()
-	case !t.hidden && c.members() <= c.minMembers:
-		return fmt.Sprintf("at least %d members are required", c.minMembers)
-	}
-	return ""
-}
-
-// disconnected handles the result of a disconnect that tick requested. closed is false if the connection was kept.
-func (c *core) disconnected(name string, closed bool, now time.Time) {
-	t := c.targets[name]
-	if t == nil || !t.disconnecting {
-		return
-	}
-	t.disconnecting = false
-	if closed {
-		c.record(t, events.Decision{Time: now, Kind: KindPruned, Reason: "no strategy finds it"})
-		return
-	}
-	t.pruned = false
-	c.claimed(name)
 }

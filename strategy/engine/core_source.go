@@ -12,6 +12,7 @@ import (
 
 	"gonode/events"
 	"gonode/strategy"
+	"gonode/strategy/internal/hosts"
 )
 
 // meshName is the name of the source that reports the nodes known to other members; see Config.Mesh.
@@ -36,11 +37,17 @@ type source struct {
 	hasAnswered bool               // the source has returned a complete result at least once
 	hasWorked   bool               // the source has listed nodes at least once without an error or a warning
 	outage      outage
+	sampled     string // the last address for which beginSampling has returned true
+
+	generation  int       // core.generation when the strategy was started
+	firstResult time.Time // when the strategy has first sent a result that can drop nodes; zero until then
+	announces   bool      // the strategy has listed a node because of a heartbeat
 }
 
 type suspect struct {
 	nodes   map[string]strategy.Node
-	answers int // consecutive identical results
+	partial error // Set.Partial
+	answers int   // consecutive identical results
 	since   time.Time
 }
 
@@ -61,13 +68,36 @@ func (c *core) startSource(name string) {
 	s.hasAnswered = false
 	s.hasWorked = false
 	s.outage = outage{}
+	c.inherit(s)
+}
+
+// inherit notes that the nodes of s were found by a strategy that has stopped.
+func (c *core) inherit(s *source) {
+	s.generation = c.generation
+	s.firstResult = time.Time{}
+	s.announces = false
+	for _, t := range c.targets {
+		for i := range t.wants {
+			if t.wants[i].Source == s.Name {
+				t.wants[i].inherited = true
+			}
+		}
+	}
 }
 
 // removeSource removes a source and drops its nodes.
 func (c *core) removeSource(name string, now time.Time) {
-	c.sources[name].failing = false // keeps apply from reporting that the source has recovered
-	c.apply(c.sources[name], nil, nil, now)
+	s := c.sources[name]
+	s.failing = false // keeps apply from reporting that the source has recovered
+	s.suspect = nil
+	c.inherit(s)
+	c.apply(s, nil, nil, now)
 	delete(c.sources, name)
+	for _, t := range c.targets {
+		if slices.Contains(t.handover.heirs, name) {
+			t.handover.heirs = append(t.handover.heirs, c.startedWith(s)...)
+		}
+	}
 }
 
 // sourceEnded is called when a strategy returns. The strategy's last result stays in effect. If err is not nil, the engine
@@ -78,8 +108,11 @@ func (c *core) sourceEnded(name string, err error, now time.Time) {
 		s.Failures++
 		s.suspect = nil
 		c.setError(s, err, now)
+		c.generation++
+		c.inherit(s)
 	} else if s.isPending() {
 		s.err = nil
+		s.firstResult = now
 	}
 }
 
@@ -108,16 +141,48 @@ func (c *core) answered(name string, set strategy.Set, now time.Time) {
 	err := set.Partial
 	if err != nil {
 		s.Failures++
-		s.suspect = nil
 	} else {
 		s.Answers++
 		s.hasAnswered = true
-		err = s.check(nodes, confirms, now)
 	}
-	c.apply(s, nodes, err, now)
+	if err != nil && !isContained(err) {
+		s.suspect = nil
+		c.apply(s, nodes, err, now)
+		return
+	}
+	if s.firstResult.IsZero() {
+		s.firstResult = now
+	}
+	unconfirmed := c.check(s, nodes, err, confirms, now)
+	c.apply(s, nodes, cmp.Or(err, unconfirmed), now)
 }
 
-// accept returns the nodes in a result, keyed by their real names. It omits the local node, invalid names and nodes
+// isContained reports whether err, a Set.Partial, only affects certain hosts or queries. The result is complete for the others.
+func isContained(err error) bool {
+	return every(err, func(err error) bool {
+		_, ok := errors.AsType[*hosts.PartError](err)
+		return ok && !errors.Is(err, strategy.ErrPending)
+	})
+}
+
+// mayHide reports whether err, which may be nil, can explain why a result omits w, a want of t.
+func mayHide(err error, t *target, w Want) bool {
+	if !isContained(err) {
+		return err != nil
+	}
+	return !every(err, func(err error) bool {
+		part, _ := errors.AsType[*hosts.PartError](err)
+		if part.Host != "" {
+			return part.Host != hostOf(t.listedName(w))
+		}
+		return part.Origin != w.Origin && !w.inherited // the previous strategy may have had other queries
+	})
+}
+
+// listedName returns the name under which the source of w, a want of t, lists the node.
+func (t *target) listedName(w Want) string { return cmp.Or(w.Listed, t.name) }
+
+// accept returns the nodes in a result, keyed by their listed names. It omits the local node, invalid names and nodes
 // beyond maxNodes, and records why nodes were refused.
 func (c *core) accept(s *source, set strategy.Set, now time.Time) map[string]strategy.Node {
 	accepted := make(map[string]strategy.Node)
@@ -131,13 +196,10 @@ func (c *core) accept(s *source, set strategy.Set, now time.Time) map[string]str
 			refused = cmp.Or(refused, err.Error())
 			continue
 		}
-		own := c.ownName(n.Name)
-		if own == c.self {
-			continue
+		if c.ownName(n.Name) != c.self {
+			accepted[n.Name] = n
 		}
-		if _, known := accepted[own]; !known || own == n.Name { // an entry with the real name replaces one with an alias
-			accepted[own] = n
-		}
+		s.announces = s.announces || n.Basis == strategy.BasisHeartbeat
 	}
 	s.warning = set.Warning
 	c.setRefused(s, refused, now)
@@ -164,9 +226,10 @@ func (c *core) setRefused(s *source, refused string, now time.Time) {
 // source has lost its data.
 var errEmptied = errors.New("the strategy no longer lists any nodes; connected nodes are kept unless they are pruned")
 
-// check returns an error if a complete result is suspect and not yet confirmed.
-func (s *source) check(nodes map[string]strategy.Node, confirms bool, now time.Time) error {
-	if s.Name == meshName || 2*len(nodes) >= s.Nodes {
+// check returns an error if a result is suspect and not yet confirmed. partial is nil or contained.
+func (c *core) check(s *source, nodes map[string]strategy.Node, partial error, confirms bool, now time.Time) error {
+	count := c.countRemaining(s, nodes, partial)
+	if s.Name == meshName || 2*count >= s.Nodes {
 		s.suspect = nil
 		return nil
 	}
@@ -177,11 +240,26 @@ func (s *source) check(nodes map[string]strategy.Node, confirms bool, now time.T
 		s.suspect.answers++
 	}
 	s.suspect.nodes = nodes
+	s.suspect.partial = partial
 	if s.suspect.answers == suspectAnswers {
 		s.suspect = nil
 		return nil
 	}
-	return fmt.Errorf("the number of nodes dropped from %d to %d; waiting for confirmation", s.Nodes, len(nodes))
+	return fmt.Errorf("the number of nodes dropped from %d to %d; waiting for confirmation", s.Nodes, count)
+}
+
+// countRemaining returns the number of nodes that s would list after a result.
+func (c *core) countRemaining(s *source, nodes map[string]strategy.Node, partial error) int {
+	remaining := make(map[string]bool)
+	for name := range nodes {
+		remaining[c.ownName(name)] = true
+	}
+	for name, t := range c.targets {
+		if slices.ContainsFunc(t.wants, func(w Want) bool { return w.Source == s.Name && mayHide(partial, t, w) }) {
+			remaining[name] = true
+		}
+	}
+	return len(remaining)
 }
 
 // confirmWhenDue applies a suspect result once suspectFor has passed with no different result.
@@ -193,13 +271,13 @@ func (c *core) confirmWhenDue(s *source, now time.Time, o *actions) {
 		o.wakeAt(at)
 		return
 	}
-	nodes := s.suspect.nodes
+	result := s.suspect
 	s.suspect = nil
-	c.apply(s, nodes, nil, now)
+	c.apply(s, result.nodes, result.partial, now)
 }
 
-// apply updates the nodes that a source lists. Nodes missing from the result are dropped only if err is
-// nil.
+// apply updates the nodes that a source lists. Nodes missing from the result are dropped, unless the result is
+// suspect or err explains their absence.
 func (c *core) apply(s *source, nodes map[string]strategy.Node, err error, now time.Time) {
 	problem := err
 	if err == nil {
@@ -209,14 +287,26 @@ func (c *core) apply(s *source, nodes map[string]strategy.Node, err error, now t
 		}
 	}
 	c.setError(s, problem, now)
-	kept := c.updateWants(s, nodes, err == nil, now)
+	found := c.byOwnName(nodes)
+	kept := c.updateWants(s, found, err, now)
 	s.Nodes = len(kept)
-	for _, name := range slices.Sorted(maps.Keys(nodes)) {
+	for _, name := range slices.Sorted(maps.Keys(found)) {
 		if !kept[name] && s.Nodes < c.maxNodes { // nodes kept from earlier results count toward the limit
 			s.Nodes++
-			c.add(s, name, nodes[name], now)
+			c.add(s, name, found[name], now)
 		}
 	}
+}
+
+// byOwnName groups the entries of a result by the real names of their nodes. It omits the local node.
+func (c *core) byOwnName(nodes map[string]strategy.Node) map[string][]strategy.Node {
+	found := make(map[string][]strategy.Node)
+	for _, name := range slices.Sorted(maps.Keys(nodes)) {
+		if own := c.ownName(name); own != c.self {
+			found[own] = append(found[own], nodes[name])
+		}
+	}
+	return found
 }
 
 // hasListedNodes reports whether s, unless it is the mesh, has listed nodes in an earlier result.
@@ -228,7 +318,7 @@ func (s *source) hasListedNodes() bool {
 }
 
 // updateWants updates or drops the nodes that s has listed so far, and returns the names of those that it still lists.
-func (c *core) updateWants(s *source, nodes map[string]strategy.Node, isComplete bool, now time.Time) map[string]bool {
+func (c *core) updateWants(s *source, found map[string][]strategy.Node, err error, now time.Time) map[string]bool {
 	kept := make(map[string]bool)
 	for _, name := range slices.Sorted(maps.Keys(c.targets)) {
 		t := c.targets[name]
@@ -236,40 +326,56 @@ func (c *core) updateWants(s *source, nodes map[string]strategy.Node, isComplete
 		if i < 0 {
 			continue
 		}
-		n, isListed := nodes[name]
-		switch {
-		case isListed:
-			t.wants[i] = wantOf(s, name, n)
+		before := t.wants[i]
+		t.replaceWants(s, found[name], err)
+		if t.isListedBy(s.Name) {
 			kept[name] = true
-		case isComplete:
-			c.drop(t, i, now)
-		default:
-			t.wants[i].Missing = true
-			kept[name] = true
+			continue
+		}
+		c.dropped(t, s.Name, now)
+		if before.inherited && s.Name != meshName {
+			t.handover = handover{heirs: c.startedWith(s), announced: before.announced}
 		}
 	}
 	return kept
 }
 
-// drop removes t.wants[i].
-func (c *core) drop(t *target, i int, now time.Time) {
-	source := t.wants[i].Source
-	wasConfigured := t.configured()
-	t.wants = slices.Delete(t.wants, i, i+1)
-	if wasConfigured && !t.configured() {
+// replaceWants replaces the wants that s has for t with the entries of a new result. See apply for those that it keeps.
+func (t *target) replaceWants(s *source, entries []strategy.Node, err error) {
+	before := t.wants
+	t.wants = nil
+	for _, n := range entries {
+		t.wants = append(t.wants, wantOf(s, t.name, n))
+	}
+	for _, w := range before {
+		switch {
+		case w.Source != s.Name:
+			t.wants = append(t.wants, w)
+		case t.hasWant(w.Source, w.Listed):
+		case s.suspect != nil, mayHide(err, t, w):
+			w.Missing = true
+			t.wants = append(t.wants, w)
+		}
+	}
+	t.sortWants()
+}
+
+// dropped records that a source no longer lists t.
+func (c *core) dropped(t *target, source string, now time.Time) {
+	if source != meshName && !t.configured() {
 		t.unwantedSince = now
 	}
 	c.record(t, events.Decision{Time: now, Kind: KindUnwanted, Source: source})
 }
 
-// add records that a source has started to list a node.
-func (c *core) add(s *source, name string, n strategy.Node, now time.Time) {
+// add records that a source has started to list a node, under one or more names.
+func (c *core) add(s *source, name string, entries []strategy.Node, now time.Time) {
 	t := c.get(name, now)
-	t.wants = append(t.wants, wantOf(s, name, n))
-	t.sortWants()
+	for _, n := range entries {
+		t.want(wantOf(s, name, n))
+	}
+	n := entries[0]
 	if s.Name != meshName {
-		t.unwantedSince = time.Time{}
-		t.kept = ""
 		switch n.Basis {
 		case strategy.BasisName, strategy.BasisHeartbeat:
 			t.named = true
@@ -283,6 +389,18 @@ func (c *core) add(s *source, name string, n strategy.Node, now time.Time) {
 	c.record(t, events.Decision{Time: now, Kind: KindWanted, Source: s.Name, Reason: n.Origin})
 }
 
+// want adds w to t.wants.
+func (t *target) want(w Want) {
+	t.wants = append(t.wants, w)
+	t.sortWants()
+	if w.Source != meshName {
+		t.untried = true
+		t.unwantedSince = time.Time{}
+		t.handover = handover{}
+		t.kept = ""
+	}
+}
+
 // wantOf returns the Want for n, a node that s lists. name is the node's real name, which may differ from n.Name.
 func wantOf(s *source, name string, n strategy.Node) Want {
 	w := Want{Source: s.Name, Origin: n.Origin, Address: n.Address, basename: n.Basename}
@@ -293,15 +411,25 @@ func wantOf(s *source, name string, n strategy.Node) Want {
 	return w.under(n.Name)
 }
 
-// sortWants sorts t.wants by source name, with the mesh last.
+// sortWants sorts t.wants by source name, with the mesh last. Within a source, the wants in its latest result come first, and
+// among those, the one with the node's real name.
 func (t *target) sortWants() {
 	slices.SortFunc(t.wants, func(a, b Want) int {
-		switch meshName {
-		case a.Source:
-			return 1
-		case b.Source:
-			return -1
-		}
-		return strings.Compare(a.Source, b.Source)
+		return cmp.Or(
+			falseFirst(a.Source == meshName, b.Source == meshName),
+			strings.Compare(a.Source, b.Source),
+			falseFirst(a.Missing, b.Missing),
+			strings.Compare(a.Listed, b.Listed),
+		)
 	})
+}
+
+func falseFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return 1
+	}
+	return -1
 }

@@ -17,6 +17,7 @@ import (
 	"gonode/events"
 	"gonode/internal/testkit/scripttest"
 	"gonode/strategy"
+	"gonode/strategy/internal/hosts"
 )
 
 // TestCore runs the scripts in testdata. Each line has a time, an event and, after "->", the expected actions: nodes
@@ -91,11 +92,12 @@ func (s *script) event(event string, args []string, now time.Time) error {
 	switch event {
 	case "set":
 		s.publish(args[0], strategy.Set{Nodes: nodesOf(args[1:])}, now)
-	case "registered", "onhost", "matched":
+	case "registered", "onhost", "matched", "heard":
 		nodes := nodesOf(args[1:])
 		for i := range nodes {
 			nodes[i].Basis = map[string]strategy.Basis{
 				"registered": strategy.BasisEPMD, "onhost": strategy.BasisHost, "matched": strategy.BasisPattern,
+				"heard": strategy.BasisHeartbeat,
 			}[event]
 		}
 		s.publish(args[0], strategy.Set{Nodes: nodes}, now)
@@ -111,6 +113,9 @@ func (s *script) event(event string, args []string, now time.Time) error {
 		reason := map[string]epmd.Reason{"noepmd": epmd.ReasonNoServer, "nohost": epmd.ReasonTimeout}[event]
 		err := &epmd.Error{Op: "list the nodes", Addr: args[1] + ":4369", Reason: reason}
 		s.publish(args[0], strategy.Set{Nodes: nodesOf(args[2:]), Partial: errors.Join(err)}, now)
+	case "stopped":
+		err := &hosts.PartError{Host: args[1], Err: errors.New("no epmd on " + args[1])}
+		s.publish(args[0], strategy.Set{Nodes: nodesOf(args[2:]), Partial: errors.Join(err)}, now)
 	case "apart":
 		s.core.apart = append(s.core.apart, events.Decision{Time: now, Kind: KindApart, Node: args[0], Peer: args[1]})
 	case "error":
@@ -119,6 +124,14 @@ func (s *script) event(event string, args []string, now time.Time) error {
 		s.core.sourceEnded(s.source(args[0]).Name, nil, now)
 	case "start":
 		s.core.startSource(args[0])
+	case "rename": // as in Engine.Reconfigure
+		s.core.generation++
+		for _, name := range args[1:] {
+			s.core.startSource(name)
+		}
+		s.core.removeSource(args[0], now)
+	case "serve":
+		s.core.serving(args[0], now)
 	case "remove":
 		s.core.removeSource(args[0], now)
 	case "up":

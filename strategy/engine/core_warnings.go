@@ -239,7 +239,7 @@ func (s *source) problem() (message string, err error) {
 
 // listsTooFew reports whether the problem of s is that it lists far fewer nodes than before, or none.
 func (s *source) listsTooFew() bool {
-	if s.suspect != nil {
+	if s.suspect != nil && s.suspect.partial == nil {
 		return true
 	}
 	if s.err == nil {

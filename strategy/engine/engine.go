@@ -18,7 +18,7 @@
 //
 // If a source lists a node by IP address but the node's name contains a host name, the engine switches to the real name,
 // which it learns from the handshake. That host name must be resolvable. If another node takes over the address, the
-// engine switches to that node.
+// engine switches to that node. It checks the address whenever the node is unreachable or has reconnected.
 //
 // Each decision is logged and passed to [Config.Observer]. Recent decisions are kept for [Engine.Explain].
 // The engine logs a warning at once for a mistake such as a wrong cookie, and for a member that stops responding.
@@ -86,6 +86,10 @@ func (e *Engine) TimedOut(name string) { e.change(func(now time.Time) { e.core.t
 // Claim tells the engine that the application is using the connection to the named node, which protects the
 // connection from pruning.
 func (e *Engine) Claim(name string) { e.change(func(time.Time) { e.core.claimed(name) }) }
+
+// Serving tells the engine that the local node is serving calls from the named node. Config.Disconnect may call it before it
+// returns false. The engine then tries to prune the node again a few seconds later.
+func (e *Engine) Serving(name string) { e.change(func(now time.Time) { e.core.serving(name, now) }) }
 
 // change updates the core and wakes the goroutines that wait for a change.
 func (e *Engine) change(f func(now time.Time)) {
@@ -290,6 +294,15 @@ func (e *Engine) ListedAs(name string) []string {
 	return e.core.listedAs(name)
 }
 
+// OwnName returns the real name of the node that was found under the listed name, or else the listed name. The engine dials a
+// name for which the two differ only to check who responds. Config.Connect then returns an *[OwnNameError] if it is the same
+// node, or a *[ReplacedError] if it is another one.
+func (e *Engine) OwnName(listed string) string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.core.ownName(listed)
+}
+
 // IsGuess reports whether a source knows only the address of the listed node, and has guessed its name.
 func (e *Engine) IsGuess(listed string) bool {
 	e.mu.Lock()
@@ -307,9 +320,15 @@ func (e *Engine) MayBeVirtual(listed string) bool {
 	return t != nil && e.core.mayBeVirtual(t)
 }
 
-// MayBeAlias reports whether the listed name may refer to the same node as another listed name, because the
-// two differ only in that one has an IPv4 address and the other an IPv6 address. It returns false once a node
-// with that name has been connected.
+// BeginSampling is like [Engine.MayBeVirtual], but returns true only once for as long as the source lists the address.
+func (e *Engine) BeginSampling(listed string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.core.beginSampling(listed)
+}
+
+// MayBeAlias reports whether the listed name may refer to a connected node with another name, or to the same node as another
+// listed name that differs only in its IP version. It returns false once a node with that name has been connected.
 func (e *Engine) MayBeAlias(listed string) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

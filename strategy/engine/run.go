@@ -8,6 +8,7 @@ import (
 	"gonode/internal/util/pace"
 	"gonode/internal/util/safe"
 	"gonode/strategy"
+	"gonode/strategy/internal/hosts"
 )
 
 // runner is the goroutine that runs the strategy of one source.
@@ -24,13 +25,15 @@ type runner struct {
 // A source with the same name and the same strategy value as before keeps running without interruption, provided that
 // the value is comparable: a [strategy.Func] is restarted. If a source's strategy has changed, the new strategy starts
 // after the old one has returned, and the old nodes are kept until it sends its first result. The nodes of removed
-// sources are no longer wanted, and prune determines whether they are disconnected.
+// sources are no longer wanted, and prune determines whether they are disconnected once the new strategies have listed
+// their nodes.
 func (e *Engine) Reconfigure(sources []strategy.Source, prune Prune, minMembers int) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.ended {
 		return ErrEnded
 	}
+	e.core.generation++
 	e.core.prune = prune
 	e.core.minMembers = minMembers
 	e.core.forming = make(map[string]bool)
@@ -125,6 +128,7 @@ func (e *Engine) runOnce(ctx context.Context, s strategy.Source) (answered bool,
 	if s.Strategy == nil {
 		return false, fmt.Errorf("strategy: topology %q has no strategy", s.Name)
 	}
+	ctx = hosts.WithConnected(ctx, e.isConnected)
 	out := make(chan strategy.Set)
 	done := make(chan error, 1)
 	go func() { // exits when the strategy returns, or soon after ctx is done
@@ -151,6 +155,12 @@ func (e *Engine) runOnce(ctx context.Context, s strategy.Source) (answered bool,
 			return answered, err
 		}
 	}
+}
+
+func (e *Engine) isConnected(listed string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.core.isConnected(listed)
 }
 
 // changeSource is like Engine.change, but does nothing if ctx is done, for example because the source has been removed.

@@ -54,6 +54,7 @@ type Want struct {
 	basename      string // strategy.Node.Basename
 	listedAddress string // strategy.Node.Address, if Listed is set
 	announced     bool   // strategy.Node.Basis is BasisHeartbeat
+	inherited     bool   // the source has been restarted, and hasn't listed the node since
 }
 
 // IsAnnounced reports whether the source has received a heartbeat from the node, which shows that the node is running.
@@ -164,7 +165,8 @@ func (c *core) status(now time.Time) []Status {
 }
 
 func (c *core) statusOf(t *target, now time.Time) Status {
-	s := Status{Node: t.name, Wants: slices.Clone(t.wants), Attempts: t.attempts}
+	onePerSource := slices.CompactFunc(slices.Clone(t.wants), func(a, b Want) bool { return a.Source == b.Source })
+	s := Status{Node: t.name, Wants: onePerSource, Attempts: t.attempts}
 	if t.lastErr != nil {
 		s.Error = t.lastErr.Error()
 	}
@@ -202,12 +204,12 @@ func (c *core) describe(t *target, now time.Time) (State, string) {
 		return StateUp, text
 	case c.isAbsent(t):
 		return StateAbsent, fmt.Sprintf("another node runs on its host, so it isn't missing%s", tried)
+	case t.alias.own == c.self:
+		return "", "it is this node, whose name is " + t.alias.own
+	case t.alias.own != "":
+		return "", "the node identifies itself as " + t.alias.own + ", so use that name instead"
 	case t.dialing:
 		return StateDialing, "it is being dialed" + tried
-	case t.own == c.self:
-		return "", "it is this node, whose name is " + t.own
-	case t.own != "":
-		return "", "the node identifies itself as " + t.own + ", so use that name instead"
 	case len(t.wants) == 0:
 		return "", "it is not connected, and no strategy finds it any more"
 	case !t.mayDial():
@@ -273,7 +275,7 @@ func (c *core) address(name string) string {
 			return w.Address
 		}
 	}
-	if own := c.targets[t.own]; own != nil {
+	if own := c.targets[t.alias.own]; own != nil {
 		for _, w := range own.wants {
 			if w.Listed == name && w.listedAddress != "" {
 				return w.listedAddress

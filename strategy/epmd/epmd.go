@@ -6,8 +6,8 @@
 // It can also discover the nodes on the local host, or on the hosts listed in a .hosts.erlang file, as
 // net_adm:world/0 does. It skips the temporary nodes started by Mix release commands such as bin/shop rpc.
 //
-// If a host stops responding, its nodes are kept. If its epmd restarts, they are kept for up to 30 seconds,
-// which gives them time to register again.
+// If a host stops responding, its nodes are kept, and the other hosts are unaffected. If its epmd restarts, they are kept
+// for up to 30 seconds, which gives them time to register again.
 package epmd
 
 import (
@@ -221,7 +221,7 @@ func (r *runner) set() strategy.Set {
 		lists = append(lists, h.Nodes)
 		warning = cmp.Or(warning, h.Warning())
 		if h.Err != nil {
-			errs = append(errs, fmt.Errorf("host %s: %w", h.Name, h.Err))
+			errs = append(errs, &hosts.PartError{Host: h.Name, Err: fmt.Errorf("host %s: %w", h.Name, h.Err)})
 		}
 	}
 	return strategy.Set{Nodes: strategy.Merge(lists...), Partial: errors.Join(errs...), Warning: warning}

@@ -47,6 +47,29 @@ type Host struct {
 	down        bool      // the last request failed
 	restarted   time.Time // when epmd responded again after a failure
 	countBefore int       // number of nodes before that failure
+
+	isConnected func(name string) bool // see WithConnected; may be nil
+	vanished    map[string]time.Time   // when epmd stopped listing each node that is still connected
+}
+
+// A PartError is an error in Set.Partial that only affects the nodes on one host, or else those with one origin. If all
+// errors of a set have this type, the engine drops the other nodes that the set omits.
+type PartError struct {
+	Host, Origin string
+	Err          error
+}
+
+// Error implements error.
+func (e *PartError) Error() string { return e.Err.Error() }
+
+// Unwrap returns Err.
+func (e *PartError) Unwrap() error { return e.Err }
+
+type connectedKey struct{}
+
+// WithConnected returns a context for [Group.Start], with a function that reports whether a listed node is connected.
+func WithConnected(ctx context.Context, isConnected func(name string) bool) context.Context {
+	return context.WithValue(ctx, connectedKey{}, isConnected)
 }
 
 // Group is a changing set of hosts. All exported fields are required. Only one goroutine may use it.
@@ -83,6 +106,7 @@ func (g *Group) Find(address string) *Host {
 // Start adds a host and polls it until ctx is done or the host is removed.
 func (g *Group) Start(ctx context.Context, h *Host) {
 	h.Err = strategy.ErrPending
+	h.isConnected, _ = ctx.Value(connectedKey{}).(func(string) bool)
 	g.hosts = append(g.hosts, h)
 	ctx, h.cancel = context.WithCancel(ctx)
 	g.asking.Go(func() { g.poll(ctx, h) })
@@ -185,10 +209,34 @@ func (h *Host) update(found []epmd.Node) ([]strategy.Node, error) {
 		}
 	}
 	nodes = strategy.Merge(nodes)
+	unregistered := h.unregistered(nodes)
 	if len(nodes) < h.countBefore && time.Since(h.restarted) < Grace {
 		return strategy.Merge(nodes, h.Nodes), restartedError{len(nodes), h.countBefore}
 	}
-	return nodes, nil
+	return strategy.Merge(nodes, unregistered), nil
+}
+
+// unregistered returns the nodes that epmd has stopped listing less than Grace ago, but that are still connected. A node that
+// exits closes its connections too, so their epmd has restarted, which may go unnoticed between two queries.
+func (h *Host) unregistered(listed []strategy.Node) []strategy.Node {
+	if h.isConnected == nil {
+		return nil
+	}
+	before := h.vanished
+	h.vanished = make(map[string]time.Time)
+	var nodes []strategy.Node
+	for _, n := range h.Nodes {
+		isListed := slices.ContainsFunc(listed, func(other strategy.Node) bool { return other.Name == n.Name })
+		if isListed || !h.isConnected(n.Name) {
+			continue
+		}
+		since := cmp.Or(before[n.Name], time.Now())
+		h.vanished[n.Name] = since
+		if time.Since(since) < Grace {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
 }
 
 // Warning returns the Set.Warning for a host that has too many nodes, or "".

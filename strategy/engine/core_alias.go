@@ -1,0 +1,275 @@
+package engine
+
+import (
+	"cmp"
+	"errors"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"gonode/events"
+)
+
+// This file owns what the engine learns about a listed address: the real name of the node there. That name holds only while
+// the node at the address has it. A node can't move without losing its connection, so the name is trusted for as long as one
+// connection lasts. If the node connects again, possibly from another address, the engine dials the listed name to check.
+// While the node is down, each failed dial does the check; see ReplacedError.
+
+// maxChecks is the number of failed checks in a row after which an alias is forgotten. They take about 45 seconds.
+const maxChecks = 9
+
+// An alias records that a listed name leads to a node with another name. While a target has an alias, its wants are kept in
+// the target of that node, with Want.Listed set.
+type alias struct {
+	own        string    // the node's real name; empty if there is no alias
+	address    string    // the Want.Address at which the node has responded
+	connection time.Time // target.since of the node's connection at that time; zero if there was none
+	failures   int       // failed checks since then
+}
+
+// ownName returns the real name of the node that a source lists under the given name.
+func (c *core) ownName(name string) string {
+	if t := c.targets[name]; t != nil && t.alias.own != "" {
+		return t.alias.own
+	}
+	return name
+}
+
+// listedAs implements Engine.ListedAs.
+func (c *core) listedAs(name string) []string {
+	t := c.targets[name]
+	if t == nil {
+		return nil
+	}
+	var names []string
+	for _, w := range t.wants {
+		if w.Listed != "" && !slices.Contains(names, w.Listed) {
+			names = append(names, w.Listed)
+		}
+	}
+	return names
+}
+
+// isReplaced reports whether t.name has been replaced by the node's real name, although a source still lists t.name.
+func (c *core) isReplaced(t *target) bool {
+	own := c.targets[t.alias.own]
+	return own != nil && slices.ContainsFunc(own.wants, func(w Want) bool { return w.Listed == t.name })
+}
+
+// isConfirmed reports whether t has an alias, and the node has stayed connected since it responded under t's name.
+func (c *core) isConfirmed(t *target) bool {
+	own := c.targets[t.alias.own]
+	return own != nil && own.up && own.since.Equal(t.alias.connection)
+}
+
+// isConnected reports whether the node that a source lists under the given name is known to be connected.
+func (c *core) isConnected(listed string) bool {
+	t := c.targets[listed]
+	return t != nil && (t.up || c.isConfirmed(t))
+}
+
+// needsCheck reports whether t must be dialed to find out if it still leads to the connected node of its alias.
+func (c *core) needsCheck(t *target) bool {
+	if !c.isReplaced(t) || !c.targets[t.alias.own].up {
+		return false
+	}
+	if address := c.address(t.name); address != "" && address != t.alias.address {
+		return true
+	}
+	return !c.isConfirmed(t) || c.mayResolveStale(t)
+}
+
+// mayResolveStale reports whether t's host name may only lead to another node because of a stale DNS record. That is likely
+// if a node with t's name has been connected, or if t's source also lists the other node under its real name.
+func (c *core) mayResolveStale(t *target) bool {
+	if hasIPHost(t.name) {
+		return false
+	}
+	if !t.since.IsZero() {
+		return true
+	}
+	own := c.targets[t.alias.own]
+	if own == nil {
+		return false
+	}
+	return slices.ContainsFunc(own.wants, func(w Want) bool {
+		return w.Listed == t.name && own.hasWant(w.Source, "")
+	})
+}
+
+// hasWant reports whether source lists t under the given Want.Listed.
+func (t *target) hasWant(source, listed string) bool {
+	return slices.ContainsFunc(t.wants, func(w Want) bool { return w.Source == source && w.Listed == listed })
+}
+
+func hasIPHost(name string) bool {
+	_, err := netip.ParseAddr(hostOf(name))
+	return err == nil
+}
+
+// mayLeadTo reports whether the listed name may turn out to be an alias of t.
+func (c *core) mayLeadTo(listed string, t *target) bool {
+	if c.accepts(listed, t.name) {
+		return true
+	}
+	basename := strings.TrimSuffix(listed, hostOf(listed))
+	if !strings.HasPrefix(t.name, basename) {
+		return false
+	}
+	return t.hadAlias || hasIPHost(listed) && !hasIPHost(t.name)
+}
+
+// rename handles a node whose real name, e.Name, differs from the listed one. It moves t.wants to the target for e.Name.
+func (c *core) rename(t *target, e *OwnNameError, now time.Time) {
+	if t.alias.own == e.Name {
+		c.confirm(t, now)
+		return
+	}
+	c.forgetAlias(t, now)
+	if len(c.listedAs(t.name)) > 0 { // t's own name was learned, and is out of date
+		c.backOff(t, now)
+		c.restore(t, now)
+	}
+	// Config.Connect has connected to the node, unless it leaves that to the engine; see Engine.Accepts.
+	hasConnected := len(t.wants) > 0 && !c.accepts(t.name, e.Name)
+	t.alias.own = e.Name
+	t.attempts = 0
+	t.lastErr = nil
+	c.record(t, events.Decision{Time: now, Kind: KindRenamed, Peer: e.Name, Reason: e.Error()})
+	if e.Name == c.self {
+		t.wants = nil
+		return
+	}
+	own := c.get(e.Name, now)
+	c.forgetAlias(own, now)
+	own.hadAlias = true
+	for _, w := range t.wants {
+		own.want(w.under(t.name))
+	}
+	t.wants = nil
+	c.confirm(t, now)
+	if hasConnected && own.up && own.lost.Before(t.dial.began) {
+		t.alias.connection = own.since
+	}
+}
+
+// confirm records that the last dial of t has reached the node of its alias. The result may arrive late, so it says nothing
+// about a connection that is newer than the dial.
+func (c *core) confirm(t *target, now time.Time) {
+	t.alias = alias{own: t.alias.own, address: t.dial.address}
+	if own := c.targets[t.alias.own]; own != nil && own.up && !own.since.After(t.dial.began) {
+		t.alias.connection = own.since
+	}
+	if c.mayResolveStale(t) {
+		c.delay(t, maxBackoff, maxBackoff, now)
+	}
+}
+
+// checkFailed handles a dial of t that has not reached the node of its alias.
+func (c *core) checkFailed(t *target, err error, now time.Time) {
+	t.alias.failures++
+	// If nobody responds, the source is probably about to list the node at its new address.
+	if _, isReplaced := errors.AsType[*ReplacedError](err); !isReplaced && t.alias.failures < maxChecks {
+		c.backOff(t, now)
+		return
+	}
+	c.forgetAlias(t, now)
+	t.next = now
+}
+
+// reviewAliases is called when t has come up. It schedules a check of the names under which t is listed, except for those at
+// whose address the engine has just connected.
+func (c *core) reviewAliases(t *target, now time.Time) {
+	for _, w := range t.wants {
+		if w.Listed == "" {
+			continue
+		}
+		listed := c.targets[w.Listed]
+		listed.alias.failures = 0
+		listed.backoff = 0
+		listed.next = now
+		wasDialed := t.dialing && t.via != ViaPeer && t.dial.address == c.address(t.name)
+		if wasDialed && w.Address != "" && w.Address == t.dial.address {
+			listed.alias.address = w.Address
+			listed.alias.connection = t.since
+		}
+	}
+}
+
+// replaced handles a ReplacedError from dialing a node under its real name.
+func (c *core) replaced(t *target, err error, now time.Time) {
+	for _, w := range t.wants {
+		if w.Listed != "" {
+			c.record(t, events.Decision{Time: now, Kind: KindUnwanted, Source: w.Source, Reason: err.Error()})
+		}
+	}
+	c.backOff(t, now) // in case a source also lists the old name itself
+	c.restore(t, now)
+}
+
+// restore forgets the aliases that lead to t, after t has become unreachable. The node may have a new name by now, or there
+// may be several nodes at the listed address.
+func (c *core) restore(t *target, now time.Time) {
+	for _, name := range c.listedAs(t.name) {
+		listed := c.targets[name]
+		c.forgetAlias(listed, now)
+		listed.next = now
+	}
+}
+
+// forgetAlias undoes rename, by moving the wants back to t. It does nothing if t has no alias.
+func (c *core) forgetAlias(t *target, now time.Time) {
+	own := c.targets[t.alias.own]
+	t.alias = alias{}
+	if own == nil {
+		return
+	}
+	for _, w := range slices.Clone(own.wants) {
+		if w.Listed != t.name {
+			continue
+		}
+		t.want(w.under(""))
+		own.wants = slices.DeleteFunc(own.wants, func(other Want) bool { return other == w })
+		if own.up && !own.isListedBy(w.Source) {
+			c.dropped(own, w.Source, now)
+		}
+	}
+}
+
+// forgetUnusedAlias forgets the alias of t if no source lists t, and the node may have moved.
+func (c *core) forgetUnusedAlias(t *target) {
+	if t.alias.own != c.self && !c.isReplaced(t) && !c.isConfirmed(t) {
+		t.alias = alias{}
+	}
+}
+
+// under returns w with Listed set to the given name, and with the address at which to dial the node.
+func (w Want) under(listed string) Want {
+	address := cmp.Or(w.listedAddress, w.Address)
+	w.Listed = listed
+	if listed == "" {
+		w.Address, w.listedAddress = address, ""
+		return w
+	}
+	w.listedAddress = address
+	if w.basename == "" {
+		w.Address = "" // without an address, the next dial looks the node up by its real name, as other nodes do
+	}
+	return w
+}
+
+// beginSampling implements Engine.BeginSampling.
+func (c *core) beginSampling(listed string) bool {
+	t := c.targets[listed]
+	if t == nil {
+		return false
+	}
+	s := c.onlyHostSource(t)
+	address := cmp.Or(c.address(listed), hostOf(listed)) // the engine retries an address under each name that it learns
+	if s == nil || s.sampled == address {
+		return false
+	}
+	s.sampled = address
+	return true
+}
