@@ -55,6 +55,9 @@ func (n *Node) startEngine() {
 // connectListed connects to a node that a strategy has found. If the node turns out to have a different name,
 // connectListed connects to it under that name, as any other node would, and returns an *engine.OwnNameError.
 func (n *Node) connectListed(ctx context.Context, name string) error {
+	if own := n.engine.OwnName(name); own != name {
+		return n.checkAlias(ctx, name, own)
+	}
 	err := n.connectUnlessAlias(ctx, name)
 	if err == nil {
 		return nil
@@ -89,6 +92,36 @@ func (n *Node) connectListed(ctx context.Context, name string) error {
 	return &engine.OwnNameError{Name: e.Other, Err: err}
 }
 
+// checkAlias checks whether a listed name still leads to the connected node own; see engine.Engine.OwnName.
+func (n *Node) checkAlias(ctx context.Context, listed, own string) error {
+	unchanged := &engine.OwnNameError{Name: own, Err: fmt.Errorf("%w: the node identifies itself as %s", handshake.ErrName, own)}
+	if n.isConnectedAt(ctx, own, listed) {
+		return unchanged
+	}
+	other, err := n.identify(ctx, listed)
+	switch {
+	case other == own:
+		return unchanged
+	case other != "":
+		return &engine.ReplacedError{Name: other}
+	case errors.Is(err, handshake.ErrAlive): // the node is connected to us, and reveals no more than that
+		return unchanged
+	}
+	return err
+}
+
+// isConnectedAt reports whether the connection to own goes to the address of the listed name.
+func (n *Node) isConnectedAt(ctx context.Context, own, listed string) bool {
+	c := n.peers.Conn(gen.Atom(own))
+	if c == nil || c.Inbound {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.SetupTime)
+	defer cancel()
+	address, _, err := n.resolve(ctx, listed, "")
+	return err == nil && address == c.RemoteAddr().String()
+}
+
 // mayBeListedAs reports whether a listed name that leads to this node is a harmless alias, and not a wrong address.
 func (n *Node) mayBeListedAs(name string) bool {
 	alive, _, _ := strings.Cut(name, "@")
@@ -101,7 +134,7 @@ func (n *Node) mayBeListedAs(name string) bool {
 func (n *Node) checkReplaced(ctx context.Context, name string, failed error) error {
 	var explained error
 	for _, listed := range n.engine.ListedAs(name) {
-		own, err := n.askName(ctx, listed)
+		own, err := n.identify(ctx, listed)
 		if own == name {
 			return nil
 		}
@@ -163,7 +196,7 @@ func (n *Node) explainOwnName(ctx context.Context, listed, own string, misnamed,
 // *handshake.Error that holds the node's real name.
 //
 // An Erlang node accepts only one connection from each node, and rejects a second one before revealing its own name. A
-// node that is listed under two addresses therefore has to be probed for its name. If an alias is likely, the probe
+// connected node that is listed under another name therefore has to be probed for its name. If an alias is likely, the probe
 // comes first, since two simultaneous handshakes interfere with each other. Otherwise, the node is probed only after a
 // handshake has failed in a way that suggests a rejected second connection.
 func (n *Node) connectUnlessAlias(ctx context.Context, name string) error {
@@ -187,7 +220,7 @@ func mayBeSecondConnection(err error) bool {
 	if !ok || e.Other != "" {
 		return false
 	}
-	return e.Step == handshake.StepReceiveChallenge || e.Kind == handshake.ErrNok
+	return e.Step == handshake.StepReceiveChallenge || e.Kind == handshake.ErrNok || e.Kind == handshake.ErrAlive
 }
 
 // probeName returns an error if a listed node is unreachable or has a different name. Other problems are left for the real
@@ -211,10 +244,34 @@ func (n *Node) probeName(ctx context.Context, listed string) error {
 func (n *Node) askName(ctx context.Context, listed string) (own string, err error) {
 	// Use the same name in every attempt, because each new name would leak an atom on the peer.
 	self := fmt.Sprintf("probe-%08x-%s", crc32.ChecksumIEEE([]byte(listed)), n.cfg.Name)
+	return n.askNameAs(ctx, listed, gen.Atom(self))
+}
+
+// identify is like askName, but falls back to this node's real name if the peer accepts only certain names.
+func (n *Node) identify(ctx context.Context, listed string) (own string, err error) {
+	own, err = n.askName(ctx, listed)
+	if errors.Is(err, handshake.ErrNotAllowed) {
+		return n.askNameAs(ctx, listed, n.name)
+	}
+	return own, err
+}
+
+// probeNameKey is the context key for the name under which a probe introduces itself.
+type probeNameKey struct{}
+
+// nameFor returns the name under which this node introduces itself in a dial with the given context.
+func (n *Node) nameFor(ctx context.Context) gen.Atom {
+	name, _ := ctx.Value(probeNameKey{}).(gen.Atom)
+	return cmp.Or(name, n.name)
+}
+
+// askNameAs implements askName, with self as the name of this node.
+func (n *Node) askNameAs(ctx context.Context, listed string, self gen.Atom) (own string, err error) {
+	ctx = context.WithValue(ctx, probeNameKey{}, self) // for checkNameKind, which may replace the handshake below
 	// Leave the host out of the expected name, so that the handshake fails as soon as the peer sends its real name.
 	alive, _, _ := strings.Cut(listed, "@")
 	i := handshake.Initiator{
-		Self: dist.Hello{Name: gen.Atom(self), Flags: n.cfg.Flags, Creation: n.creation},
+		Self: dist.Hello{Name: n.nameFor(ctx), Flags: n.cfg.Flags, Creation: n.creation},
 		Peer: gen.Atom(alive), Cookie: n.cfg.Cookie, StepTimeout: n.cfg.SetupTime,
 	}
 	err = n.dial(ctx, gen.Atom(listed), func(nc net.Conn) error {
@@ -248,13 +305,17 @@ func (n *Node) formRPC(ctx context.Context, node, module, function string, resul
 }
 
 // prune closes a connection that discovery made. The connection may have changed since the engine decided to prune it,
-// so prune returns false, and leaves the connection open, if it is now inbound or used by the application.
+// so prune returns false, and leaves the connection open, if it is now inbound or used by the application, or if the peer
+// is calling the application.
 func (n *Node) prune(ctx context.Context, name string) bool {
 	c := n.peers.Conn(gen.Atom(name))
 	switch {
 	case c == nil:
 		return true
 	case c.Inbound, c.Claimed():
+		return false
+	case n.processes.Serves(c):
+		n.engine.Serving(name)
 		return false
 	}
 	c.Close(dist.ErrDisconnect)

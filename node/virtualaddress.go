@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"strings"
 )
@@ -13,11 +12,7 @@ const nameSamples = 8
 // listed name, because discovery then finds only one of them. It checks each address once.
 func (n *Node) checkVirtualAddress(ctx context.Context, listed, own string) {
 	_, host, _ := strings.Cut(listed, "@")
-	if strings.HasSuffix(own, "@"+host) || !n.engine.MayBeVirtual(listed) {
-		return
-	}
-	address := cmp.Or(n.engine.Address(listed), host) // the engine retries an address under each name that it learns
-	if _, checked := n.checkedAddresses.LoadOrStore(address, struct{}{}); checked {
+	if strings.HasSuffix(own, "@"+host) || !n.engine.BeginSampling(listed) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)

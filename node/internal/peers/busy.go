@@ -1,6 +1,8 @@
 package peers
 
 import (
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,6 +20,7 @@ const (
 // rate detects when a connection becomes busy. It counts calls or bytes in groups, and times each group.
 type rate struct {
 	busy atomic.Bool
+	used atomic.Bool // see Conn.NoteCall
 
 	mu    sync.Mutex
 	count int       // size of the current group
@@ -52,9 +55,27 @@ func (c *Conn) CountCall() {
 	if c == nil || c.isSelf {
 		return
 	}
+	c.NoteCall()
 	if becameBusy := c.calls.add(1, busyCalls); becameBusy {
 		c.startHook(c.Peer.peers.cfg.Busy)
 	}
+}
+
+// NoteCall makes the next TakeCalled return true. CountCall does so too.
+func (c *Conn) NoteCall() {
+	if !c.calls.used.Load() { // a load is cheaper than a store
+		c.calls.used.Store(true)
+	}
+}
+
+// TakeCalled reports whether the peer has called this node since the last TakeCalled.
+func (c *Conn) TakeCalled() bool { return c.calls.used.Swap(false) }
+
+// All returns the dependents, in no particular order.
+func (ds *Dependents) All() []Dependent {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	return slices.Collect(maps.Values(ds.open))
 }
 
 // countWrite records that n bytes were written to the peer; see Config.SendsMuch.

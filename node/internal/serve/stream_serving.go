@@ -1,0 +1,4 @@
+package serve
+
+// ServesCaller implements process.Stream.
+func (s *stream) ServesCaller() {}
