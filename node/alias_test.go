@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"net"
 	"sync"
 	"testing"
 
@@ -28,9 +27,6 @@ func (b *addressBook) resolve(_ context.Context, name string) (string, error) {
 func (b *addressBook) start(t *testing.T, name string, aliases []string, change ...func(*Config)) *Node {
 	n := start(t, name, 0, append(change, func(cfg *Config) {
 		cfg.EPMD, cfg.Listen, cfg.Resolve, cfg.MeshInterval = epmd.None, "127.0.0.1:0", b.resolve, -1
-		cfg.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "tcp", address)
-		}
 	})...)
 	for _, name := range append(aliases, name) {
 		b.Store(name, n.Addr().String())

@@ -94,8 +94,8 @@ func (n *Node) connectListed(ctx context.Context, name string) error {
 
 // checkAlias checks whether a listed name still leads to the connected node own; see engine.Engine.OwnName.
 func (n *Node) checkAlias(ctx context.Context, listed, own string) error {
-	unchanged := &engine.OwnNameError{Name: own, Err: fmt.Errorf("%w: the node identifies itself as %s", handshake.ErrName, own)}
-	if n.isConnectedAt(ctx, own, listed) {
+	unchanged := &engine.OwnNameError{Name: own, Err: wrongName(listed, own)}
+	if n.connectedAt(ctx, listed) == own {
 		return unchanged
 	}
 	other, err := n.identify(ctx, listed)
@@ -110,16 +110,20 @@ func (n *Node) checkAlias(ctx context.Context, listed, own string) error {
 	return err
 }
 
-// isConnectedAt reports whether the connection to own goes to the address of the listed name.
-func (n *Node) isConnectedAt(ctx context.Context, own, listed string) bool {
-	c := n.peers.Conn(gen.Atom(own))
-	if c == nil || c.Inbound {
-		return false
-	}
+// connectedAt returns the name of the node that this node has connected to at the address of the listed name, or "".
+func (n *Node) connectedAt(ctx context.Context, listed string) string {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.SetupTime)
 	defer cancel()
 	address, _, err := n.resolve(ctx, listed, "")
-	return err == nil && address == c.RemoteAddr().String()
+	if err != nil {
+		return ""
+	}
+	for _, c := range n.peers.Conns() {
+		if !c.Inbound && c.RemoteAddr().String() == address {
+			return string(c.Name)
+		}
+	}
+	return ""
 }
 
 // mayBeListedAs reports whether a listed name that leads to this node is a harmless alias, and not a wrong address.
@@ -231,11 +235,25 @@ func (n *Node) probeName(ctx context.Context, listed string) error {
 	if !ok {
 		return err
 	}
+	if e.Kind == handshake.ErrNotAllowed { // the node accepts no probes
+		if other := n.connectedAt(ctx, listed); other != "" && other != listed {
+			return wrongName(listed, other)
+		}
+	}
 	if own == "" || own == listed {
 		return nil
 	}
 	e.Peer, e.Hint = listed, "" // both fields were based on the hostless name that askName uses
 	return err
+}
+
+// wrongName returns the error that a handshake with a listed node would return if the node's real name is own.
+func wrongName(listed, own string) *handshake.Error {
+	alive, _, _ := strings.Cut(listed, "@")
+	return &handshake.Error{
+		Peer: listed, Step: handshake.StepReceiveChallenge, Kind: handshake.ErrName,
+		Err: errors.New("the node identifies itself as " + own), Other: own, Same: strings.HasPrefix(own, alive+"@"),
+	}
 }
 
 // askName starts a handshake with a listed node, and aborts it as soon as the node has sent its name. It returns that name,

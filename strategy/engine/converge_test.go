@@ -22,7 +22,8 @@ var seeds = flag.Uint64("seeds", 200, "the number of seeds for TestClusterConver
 const convergeWithin = suspectFor + recentFor + 2*maxBackoff
 
 // TestClusterConverges checks that the cluster is whole soon after the faults have stopped and discovery is right: every
-// listed node is connected, no other node is awaited, and nothing is left to do. A reload then disconnects no node.
+// listed node is connected, no other node is awaited, and nothing is left to do. A reload then disconnects no node,
+// and a node is never pruned while the source lists it.
 func TestClusterConverges(t *testing.T) {
 	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -240,6 +241,7 @@ func (d *deployment) reload() {
 	old := d.source
 	d.source = pick(d, old, old+"'")
 	d.note("reload %s as %s", old, d.source)
+	d.results = append(d.results, nil)
 	d.core.generation++
 	d.core.startSource(d.source)
 	if d.source != old {
@@ -309,11 +311,14 @@ func (d *deployment) tick() {
 		})
 	}
 	for _, name := range o.disconnect {
-		require.False(d.t, d.isStable && d.isListed(name), "%s is listed, but was pruned\n%v", name, d)
+		require.False(d.t, (d.isStable || d.isRight()) && d.isListed(name), "%s is listed, but was pruned\n%v", name, d)
 		d.disconnect(name)
 		d.soon(func() { d.core.disconnected(name, true, d.now) })
 	}
 }
+
+// isRight reports whether the source's last result is the right one.
+func (d *deployment) isRight() bool { return slices.Equal(d.results[len(d.results)-1], d.listed()) }
 
 func (d *deployment) isListed(name string) bool {
 	return slices.Contains(slices.Collect(maps.Values(d.running)), container{name, true})

@@ -86,7 +86,7 @@ type target struct {
 	lost    time.Time // when it last went down
 	flaps   int       // consecutive connections that lasted less than stableAfter
 	dialing bool
-	untried bool          // no dial has ended since the node was listed
+	tried   time.Time     // when the last dial that has ended began; zero if none has ended since the node was listed
 	dial    dialStart     // the current or last dial
 	quota   quota         // the quota that the current dial counts against
 	backoff time.Duration // the last wait, before jitter
@@ -231,7 +231,7 @@ func (c *core) dialed(name string, err error, now time.Time) {
 		return
 	}
 	t.dialing = false
-	t.untried = false
+	t.tried = t.dial.began
 	if t.up {
 		return
 	}

@@ -31,18 +31,18 @@ func (c *core) startedWith(s *source) []string {
 
 // pruneAll decides whether to disconnect each connected node that is no longer listed.
 func (c *core) pruneAll(now time.Time, o *actions) {
-	var unwanted, unidentified []*target
+	var unwanted, unsettled []*target
 	for _, t := range c.targets {
 		if t.up && !t.disconnecting && t.isDropped() {
 			unwanted = append(unwanted, t)
 		}
-		if !t.up && t.configured() && (t.untried || t.dialing) {
-			unidentified = append(unidentified, t)
+		if !t.up && t.configured() || c.needsCheck(t) {
+			unsettled = append(unsettled, t)
 		}
 	}
 	slices.SortFunc(unwanted, func(a, b *target) int { return strings.Compare(a.name, b.name) })
 	for _, t := range unwanted {
-		if c.mayBeAmong(unidentified, t) {
+		if c.mayBeAmong(unsettled, t) {
 			continue
 		}
 		reason := c.whyKeep(t, now, o)
@@ -57,14 +57,11 @@ func (c *core) pruneAll(now time.Time, o *actions) {
 	}
 }
 
-// mayBeAmong reports whether a dial is about to show that t is listed under one of the given names. Only the first dial of a
-// name counts, and one that may have opened t's connection, so that unreachable nodes don't hold up pruning.
-func (c *core) mayBeAmong(unidentified []*target, t *target) bool {
-	return slices.ContainsFunc(unidentified, func(listed *target) bool {
-		if !listed.untried && listed.dial.began.After(t.since) {
-			return false
-		}
-		return c.mayLeadTo(listed.name, t)
+// mayBeAmong reports whether the next dial of one of the given names may show that it leads to t. One dial after t has come
+// up settles that, so unreachable nodes don't hold up pruning for long.
+func (c *core) mayBeAmong(unsettled []*target, t *target) bool {
+	return slices.ContainsFunc(unsettled, func(listed *target) bool {
+		return !listed.tried.After(t.since) && c.mayLeadTo(c.ownName(listed.name), t)
 	})
 }
 

@@ -394,7 +394,7 @@ func (t *target) want(w Want) {
 	t.wants = append(t.wants, w)
 	t.sortWants()
 	if w.Source != meshName {
-		t.untried = true
+		t.tried = time.Time{}
 		t.unwantedSince = time.Time{}
 		t.handover = handover{}
 		t.kept = ""
