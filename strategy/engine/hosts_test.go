@@ -35,8 +35,7 @@ func runEPMD(t *testing.T, hostNames ...string) (*world, *registry) {
 	w, r := newWorld("a@h", "b@h", "c@h"), &registry{}
 	r.names.Store("a b c")
 	w.run(t, Config{Sources: strategy.Sources(&strategyepmd.Strategy{Hosts: hostNames, Client: r, Interval: time.Second}), Prune: PruneNow})
-	time.Sleep(time.Second)
-	require.Equal(t, "a@h b@h c@h", w.members())
+	require.NoError(t, w.engine.WaitMembers(t.Context(), 3))
 	return w, r
 }
 
