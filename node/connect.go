@@ -270,7 +270,7 @@ func (n *Node) checkNameKind(ctx context.Context, peer string, mixedNames error)
 	// Leave the host out of the expected name, so that the handshake fails as soon as the peer sends its real name.
 	alive, _, _ := strings.Cut(peer, "@")
 	i := handshake.Initiator{
-		Self: dist.Hello{Name: n.name, Flags: n.cfg.Flags, Creation: n.creation},
+		Self: dist.Hello{Name: n.nameFor(ctx), Flags: n.cfg.Flags, Creation: n.creation},
 		Peer: gen.Atom(alive), Cookie: n.cfg.Cookie, StepTimeout: n.cfg.SetupTime,
 	}
 	return func(nc net.Conn) error {

@@ -57,8 +57,6 @@ type Node struct {
 	mesh   *mesh
 	hub    events.Hub
 
-	checkedAddresses sync.Map // see checkVirtualAddress
-
 	ctx        context.Context // canceled when Shutdown has closed the connections
 	cancel     context.CancelFunc
 	stopEngine context.CancelFunc

@@ -98,6 +98,9 @@ func (t *Table) call(c *peers.Conn, m *Message, e envelope) {
 			return
 		}
 	}
+	if m.To != t.self {
+		c.NoteCall() // see Serves
+	}
 	if err := c.Theirs.Add(in.Ref, in); err != nil {
 		t.Counters.Refused.Add(1)
 		in.Fail(SystemLimit)
