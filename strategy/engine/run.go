@@ -38,6 +38,7 @@ func (e *Engine) Reconfigure(sources []strategy.Source, prune Prune, minMembers 
 	e.core.minMembers = minMembers
 	e.core.forming = make(map[string]bool)
 	e.formation.sources = nil
+	e.formation.clusters = clustersOf(sources)
 	before := e.runners
 	e.runners = make(map[string]*runner)
 	for _, s := range withUniqueNames(sources, e.cfg.Mesh) {
