@@ -20,6 +20,7 @@ import (
 	"gonode/dist"
 	"gonode/dist/tlsdist"
 	"gonode/epmd"
+	"gonode/internal/util/advice"
 	"gonode/internal/util/hostname"
 	"gonode/internal/util/input"
 	"gonode/internal/util/memory"
@@ -529,15 +530,18 @@ func (c *Config) defaultListenHost() (string, error) {
 
 // listenAdviceError is an error whose remedy is to listen on all interfaces.
 type listenAdviceError struct {
-	advisedError
+	advice.Adviser
 	purpose string // the start of the remedy
 }
 
 func adviseListen(cause error, purpose string) error {
 	e := &listenAdviceError{purpose: purpose}
-	e.advisedError = advisedError{cause, e.ListenAdvice("Config.Listen")}
+	e.Adviser = advice.Add(cause, e.ListenAdvice("Config.Listen"))
 	return e
 }
+
+// Unwrap returns the cause with its remedy.
+func (e *listenAdviceError) Unwrap() error { return e.Adviser }
 
 // ListenAdvice returns the remedy. The argument names the setting for the listen address, such as "--listen".
 func (e *listenAdviceError) ListenAdvice(setting string) string {

@@ -19,6 +19,7 @@ import (
 	"gonode/dist/handshake"
 	"gonode/events"
 	"gonode/internal/otp/visitor"
+	"gonode/internal/util/advice"
 	"gonode/internal/util/syserr"
 	"gonode/node/internal/peers"
 	"gonode/strategy/engine"
@@ -57,30 +58,11 @@ func (e *ConnectError) Unwrap() error { return e.Err }
 
 // Advice returns the cause of the error, without the node name, and a suggested remedy, which may be empty.
 func (e *ConnectError) Advice() (cause, remedy string) {
-	type adviser interface {
-		error
-		Advice() (cause, remedy string)
-	}
-	if inner, ok := errors.AsType[adviser](e.Err); ok {
+	if inner, ok := errors.AsType[advice.Adviser](e.Err); ok {
 		return inner.Advice()
 	}
 	return e.Err.Error(), ""
 }
-
-// advisedError is an error with a remedy.
-type advisedError struct {
-	error
-	remedy string
-}
-
-// Advice returns the cause and the remedy.
-func (e *advisedError) Advice() (cause, remedy string) { return e.error.Error(), e.remedy }
-
-// Error implements error.
-func (e *advisedError) Error() string { return e.error.Error() + " (" + e.remedy + ")" }
-
-// Unwrap returns the cause.
-func (e *advisedError) Unwrap() error { return e.error }
 
 // unreachable adds a remedy to an error from dialing a node. source describes where the address came from.
 func unreachable(err error, source string) error {
@@ -88,7 +70,7 @@ func unreachable(err error, source string) error {
 	if syserr.Is(err, syscall.ECONNREFUSED) {
 		remedy = "the node has just stopped, or is listening on another address or port"
 	}
-	return &advisedError{err, source + ": " + remedy}
+	return advice.Add(err, source+": "+remedy)
 }
 
 // listenError adds an explanation to an error from net.Listen.
@@ -97,8 +79,8 @@ func listenError(err error) error {
 	case syserr.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("no free port: %w", err)
 	case syserr.Is(err, syscall.EADDRNOTAVAIL):
-		return &advisedError{err, "this host doesn't have the address: correct it or, if connections to it are forwarded " +
-			"to this host, set another address to listen on, such as :9100"}
+		return advice.Add(err, "this host doesn't have the address: correct it or, if connections to it are forwarded "+
+			"to this host, set another address to listen on, such as :9100")
 	}
 	return err
 }

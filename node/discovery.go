@@ -19,6 +19,7 @@ import (
 	"gonode/dist/handshake"
 	"gonode/epmd"
 	"gonode/events"
+	"gonode/internal/util/advice"
 	"gonode/node/internal/peers"
 	"gonode/strategy"
 	"gonode/strategy/engine"
@@ -167,10 +168,10 @@ func (n *Node) checkLoopbackName(name string, err error) error {
 	if !isLoopback || !slices.ContainsFunc(n.engine.Explain(name).Wants, engine.Want.IsAnnounced) {
 		return nil
 	}
-	return &advisedError{
-		dist.NameError(name + " has announced itself, but is not registered on this host, and other hosts can't use a name with a loopback address"),
-		"rename that node to " + alive + "@HOST, where HOST is its address in the network; in a Mix release, set RELEASE_NODE",
-	}
+	return advice.Add(
+		dist.NameError(name+" has announced itself, but is not registered on this host, and other hosts can't use a name with a loopback address"),
+		"rename that node to "+alive+"@HOST, where HOST is its address in the network; in a Mix release, set RELEASE_NODE",
+	)
 }
 
 // explainOwnName returns the error for a node that discovery listed under the wrong name, and that can't be reached
@@ -185,10 +186,10 @@ func (n *Node) explainOwnName(ctx context.Context, listed, own string, misnamed,
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
 	defer cancel()
 	if _, _, err := n.cfg.hosts.Lookup(ctx, host); err != nil {
-		return &advisedError{
+		return advice.Add(
 			fmt.Errorf("%w: %s identifies itself as %s, and the host name %s does not resolve here", handshake.ErrName, listed, own, host),
-			"change that node's full name to " + listed + " (RELEASE_NODE in a Mix release), or give its container a host name that resolves",
-		}
+			"change that node's full name to "+listed+" (RELEASE_NODE in a Mix release), or give its container a host name that resolves",
+		)
 	}
 	if e.Stage == StageName {
 		return failed

@@ -15,6 +15,7 @@ import (
 	"gonode/dist"
 	"gonode/dist/handshake"
 	"gonode/epmd"
+	"gonode/internal/util/advice"
 	"gonode/internal/util/hostname"
 	"gonode/internal/util/syserr"
 	"gonode/node"
@@ -22,13 +23,6 @@ import (
 
 // Errors from the library state their cause, and may suggest a remedy that applies to any program. This file adds the
 // remedies that depend on the flags of the running command.
-
-// adviser is an error that can separate its cause from its remedy. Its Error text contains both, plus details that only
-// programmers need.
-type adviser interface {
-	error
-	Advice() (cause, remedy string)
-}
 
 // listenAdviser is an error whose remedy is to change the listen address. The argument is the name of that setting.
 type listenAdviser interface {
@@ -40,12 +34,7 @@ const portAdvice = "stop the program that is using the port (possibly an older i
 
 // describe returns an error as a line of text, and its remedy or "".
 func (a *App) describe(err error) (line, hint string) {
-	line = err.Error()
-	if e, ok := errors.AsType[adviser](err); ok {
-		var cause string
-		cause, hint = e.Advice()
-		line = strings.Replace(line, e.Error(), cause, 1)
-	}
+	line, hint = advice.Split(err)
 	if e, ok := errors.AsType[dist.NameError](err); ok && a.hasFlag("name") {
 		if name, cause := e.SuggestedName(); name != "" {
 			line = strings.Replace(line, e.Error(), cause, 1)
@@ -153,7 +142,7 @@ func (a *App) withHint(r slog.Record) slog.Record {
 	r.Attrs(func(attr slog.Attr) bool {
 		if attr.Key == "reason" && attr.Value.Kind() == slog.KindAny {
 			err, _ := attr.Value.Any().(error)
-			if _, ok := errors.AsType[adviser](err); ok {
+			if _, ok := errors.AsType[advice.Adviser](err); ok {
 				var cause string
 				cause, hint = a.describe(err)
 				attr.Value = slog.StringValue(cause)

@@ -1,0 +1,44 @@
+// Package advice keeps the cause of an error apart from its remedy, so that commands and logs can show them separately.
+package advice
+
+import (
+	"errors"
+	"strings"
+)
+
+// An Adviser is an error that can separate its cause from its remedy. Its Error text contains both, and may add details
+// that only programmers need.
+type Adviser interface {
+	error
+	Advice() (cause, remedy string)
+}
+
+// Split returns the text of err without its remedy, and that remedy, which may be empty. The text keeps the context that
+// the errors around an [Adviser] have added.
+func Split(err error) (cause, remedy string) {
+	inner, ok := errors.AsType[Adviser](err)
+	if !ok {
+		return err.Error(), ""
+	}
+	cause, remedy = inner.Advice()
+	// fmt.Errorf has already copied the inner text, so the context is only available as the text around it.
+	return strings.Replace(err.Error(), inner.Error(), cause, 1), remedy
+}
+
+// Add adds a remedy to err. If err already has one, that one comes first.
+func Add(err error, remedy string) Adviser {
+	cause, earlier := Split(err)
+	if earlier != "" {
+		remedy = earlier + "; " + remedy
+	}
+	return &advised{err: err, cause: cause, remedy: remedy}
+}
+
+type advised struct {
+	err           error
+	cause, remedy string
+}
+
+func (e *advised) Error() string                  { return e.cause + " (" + e.remedy + ")" }
+func (e *advised) Unwrap() error                  { return e.err }
+func (e *advised) Advice() (cause, remedy string) { return e.cause, e.remedy }
