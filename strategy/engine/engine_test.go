@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gonode/events"
 	"gonode/strategy"
 )
 
@@ -379,19 +380,28 @@ func TestDialTimeout(t *testing.T) {
 
 // This test makes concurrent calls for the race detector to check.
 func TestConcurrentUpAndDownCallsDoNotRace(t *testing.T) {
-	w := newWorld()
-	e := w.run(t, Config{Sources: strategy.Sources(list("a@h", "b@h"))})
-	var callers sync.WaitGroup
-	for range 4 {
-		callers.Go(func() {
-			for range 500 {
-				e.Up("a@h", ViaPeer, false)
-				e.Status()
-				e.Down("a@h")
-			}
-		})
-	}
-	callers.Wait()
+	synctest.Test(t, func(t *testing.T) {
+		const rounds = 500
+		kinds := map[string][]string{}
+		observe := func(d events.Decision) { kinds[d.Node] = append(kinds[d.Node], d.Kind) }
+		e := newWorld().run(t, Config{Observer: observe})
+		names := []string{"a@h", "b@h", "c@h", "d@h"}
+		var callers sync.WaitGroup
+		for _, name := range names {
+			callers.Go(func() {
+				for range rounds {
+					e.Up(name, ViaPeer, false)
+					e.Status()
+					e.Down(name)
+				}
+			})
+		}
+		callers.Wait()
+		synctest.Wait()
+		for _, name := range names {
+			require.Equal(t, slices.Repeat([]string{KindConnected, KindLost}, rounds), kinds[name], name)
+		}
+	})
 }
 
 // Each tick scans all nodes, so the engine must batch the dials when thousands of nodes are unreachable.
