@@ -172,7 +172,8 @@ type Config struct {
 
 	// MaxFrame is the maximum size of an incoming message in bytes. Larger messages are dropped; if the
 	// message is a call, the caller receives an error. If a single fragment or an unfragmented message exceeds the
-	// limit, the connection is closed instead. If zero, [DefaultMaxFrame] is used.
+	// limit, the connection is closed instead. Erlang doesn't fragment the message that opens a connection.
+	// If zero, [DefaultMaxFrame] is used.
 	MaxFrame int
 
 	// MaxHandshakes is the maximum number of concurrent incoming handshakes. When the limit is exceeded, the

@@ -114,7 +114,7 @@ type Method struct {
 // Deploy the new service before the callers that use these additions.
 //
 // Functions that do not return a stream can also be invoked with a cast, in which case results are discarded and errors
-// are logged. [OnMessage] receives only the remaining messages.
+// are logged. [OnMessage] receives only plain messages, and no casts, not even those to unknown functions.
 //
 // In all other respects, the service behaves as described for [Serve]. [Middleware] and [Stats] identify each
 // function by a name such as "stock:reserve". Calls to unknown functions are counted under "stock".
@@ -132,7 +132,7 @@ type Method struct {
 // module accepts any Enumerable for that argument, and sends the items as the function reads them. If the caller fails
 // partway through, the read returns an error other than io.EOF. The argument is valid until the function returns, and
 // is not safe for concurrent use. Callers without the module can pass all the data as a binary or a list, or follow the
-// protocol in docs/protocol.md. If the function ignores a read error, the caller receives that error instead of the
+// protocol in docs/stream-protocol.md. If the function ignores a read error, the caller receives that error instead of the
 // result, unless the error was only about an item that could not be decoded.
 //
 // If an uploaded item cannot be decoded into T, the iterator yields an error, and the function may continue with the
@@ -175,7 +175,7 @@ func serveOptions(opts []ServeOption) serve.Options {
 
 // Workers limits the number of calls that run concurrently, including uploads. Without this option, the limit is 100, and
 // open uploads don't count. A stream that a function has returned never counts. With a limit of 1, a call from the service
-// to itself fails immediately, because it would deadlock.
+// to itself would deadlock. It fails immediately if it has the function's context.
 func Workers(limit int) ServeOption { return func(s *service) { s.Workers = max(limit, 1) } }
 
 // Queue limits the number of calls that can wait for a worker. The default is 1000. Further calls immediately receive

@@ -118,7 +118,7 @@ func (c *Config) options() []option {
 			flag:"epmd-address" type:"ip,..." help:"addresses on which a new epmd listens; also set by ERL_EPMD_ADDRESS"`),
 		key(&n.TickTime, nil, `config:"tick_time" default:"60s" flag:"tick-time"
 			help:"time after which a silent node is considered down; use the cluster's net_ticktime"`),
-		key(&n.SetupTime, nil, `config:"setup_time" default:"7s" help:"timeout for establishing a connection, like net_setuptime"`),
+		key(&n.SetupTime, nil, `config:"setup_time" default:"7s" help:"timeout for each step of connecting, like net_setuptime"`),
 		key(&n.MeshInterval, into(orWord("never", -1, input.Duration)), `config:"mesh_interval" default:"5s"
 			help:"how often to query connected nodes for other members, or never (the default for hidden nodes)"`),
 		key(&n.SendLimit, into(input.Size), `config:"send_limit" default:"1MiB"
