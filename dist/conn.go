@@ -17,8 +17,7 @@ import (
 //
 // Signals from one process to another arrive in the order in which they were sent. Large messages are sent in
 // fragments, so that small signals from other processes can overtake them. So can replies to other callers; see
-// Signal.Reply. However, a reply or the report of an exit only overtakes other such signals, so the result of a function
-// arrives after everything that the function has sent, whichever process was the sender.
+// Signal.Reply. However, the outcome of a function arrives after the messages that the function has sent; see Signal.Outcome.
 type Conn struct {
 	nc      net.Conn
 	cfg     Config

@@ -18,6 +18,7 @@ import (
 func replyTo(from, caller uint64, m any) *Signal {
 	s := message(from, caller, m)
 	s.Reply = true
+	s.Outcome = true
 	s.Target = ToAlias
 	s.ToAlias = refB(caller)
 	return s
@@ -53,9 +54,10 @@ func randomSignal(rnd *rand.Rand, from, to uint64, m any) *Signal {
 // a function, which is a reply or an exit reason, also arrives after what the function has sent as any other process.
 func TestSignalsBetweenTwoProcessesStayInOrder(t *testing.T) {
 	type sent struct {
-		from, to uint64
-		isReply  bool
-		isResult bool
+		from, to  uint64
+		isReply   bool
+		isResult  bool // a reply or an exit
+		isOutcome bool
 	}
 	overtaken := 0
 	for seed := range uint64(30) {
@@ -71,7 +73,9 @@ func TestSignalsBetweenTwoProcessesStayInOrder(t *testing.T) {
 			from, to := 1+rnd.Uint64N(2), 1+rnd.Uint64N(3)
 			s := randomSignal(rnd, from, to, etf.Tuple{i, make([]byte, size)})
 			isExit := s.Kind == KindExit || s.Kind == KindDown
-			all = append(all, sent{from: from, to: to, isReply: s.Reply, isResult: s.Reply || isExit})
+			isResult := s.Reply || isExit
+			s.Outcome = isResult && rnd.IntN(4) > 0
+			all = append(all, sent{from: from, to: to, isReply: s.Reply, isResult: isResult, isOutcome: s.Outcome})
 			require.NoError(t, h.add(s))
 			if rnd.IntN(5) == 0 {
 				wire = h.oneWrite(wire)
@@ -89,7 +93,7 @@ func TestSignalsBetweenTwoProcessesStayInOrder(t *testing.T) {
 				if arrived[j] {
 					continue
 				}
-				require.False(t, all[i].isResult && !earlier.isResult, "seed %d: the result %d overtook %d", seed, i, j)
+				require.False(t, all[i].isOutcome && !earlier.isResult, "seed %d: the result %d overtook %d", seed, i, j)
 				if earlier.from != all[i].from {
 					continue
 				}
@@ -143,10 +147,22 @@ func TestOnlyResultsWaitForLargeMessageOfAnotherSender(t *testing.T) {
 		require.NoError(t, a.Send(limited, message(1, 2, blob(2*maxWrite))))
 		synctest.Wait()
 		require.NoError(t, a.Send(limited, message(3, 2, 0)))
+		pong := replyTo(6, 5, 0)
+		pong.Outcome = false
+		require.NoError(t, a.Send(limited, pong))
+		require.NoError(t, a.Send(limited, &Signal{Kind: KindExit, From: pidA(7), To: pong.To, Message: 0}))
 		require.ErrorIs(t, a.Send(limited, replyTo(4, 5, 0)), context.DeadlineExceeded)
 		discard(peer)
 		require.NoError(t, a.Send(ctx, replyTo(4, 5, 0)))
 	})
+}
+
+func TestResultDoesNotWaitForBatchOfStream(t *testing.T) {
+	h := newHalf(t, Visible, Config{})
+	batch := replyTo(1, 2, blob(2*maxWrite))
+	batch.Outcome = false
+	require.NoError(t, h.add(batch))
+	require.True(t, h.out.isClear(replyTo(3, 2, 0).route()))
 }
 
 func TestResultDoesNotWaitForLaterMessages(t *testing.T) {

@@ -22,8 +22,8 @@ import (
 // Replies are the exception, because a call names its caller. So a small reply skips a lane that contains nothing but
 // replies to other callers.
 //
-// A function may send as any process, such as the node or a mailbox, before its result is sent as a reply or an exit reason.
-// So results overtake only other results. They wait in their lanes for all earlier signals that are not results.
+// A function may send as any process, such as the node or a mailbox, before its outcome is sent as a reply or an exit reason.
+// So an outcome waits in its lane for all earlier barriers, which are the signals other than replies and exits.
 type queue struct {
 	headers      bool     // whether frames have a distribution header
 	atoms        atomsOut // the atom cache for the headers
@@ -37,7 +37,7 @@ type queue struct {
 
 	lanes    []*lane // served round-robin
 	laneOf   map[gen.PID]*lane
-	barriers []*waiting // the messages in the lanes that are not results, oldest first; see forget
+	barriers []*waiting // the barriers in the lanes, oldest first; see forget
 	largest  *waiting   // the message with the most unwritten data when it was added; nil once it has been taken
 	waiting  int        // bytes in all lanes
 	sequence uint64     // sequence ID of the last fragmented message
@@ -64,16 +64,18 @@ type waiting struct {
 
 // route contains what determines the order of a signal.
 type route struct {
-	from     gen.PID
-	caller   gen.PID // the receiver of a reply; zero for other signals
-	isResult bool    // the signal is a reply, or reports that a process has exited
+	from      gen.PID
+	caller    gen.PID // the receiver of a reply; zero for other signals
+	isOutcome bool    // see Signal.Outcome
+	isBarrier bool    // later outcomes must wait for the signal
 }
 
 func (s *Signal) route() route {
 	if s.Reply {
-		return route{from: s.From, caller: s.To, isResult: true}
+		return route{from: s.From, caller: s.To, isOutcome: s.Outcome}
 	}
-	return route{from: s.From, isResult: s.Kind == KindDown || s.Kind == KindExit}
+	isExit := s.Kind == KindDown || s.Kind == KindExit
+	return route{from: s.From, isOutcome: s.Outcome, isBarrier: !isExit}
 }
 
 // mayOvertake reports whether a signal is certain to have another receiver than w, an earlier signal from its sender.
@@ -87,7 +89,7 @@ func (q *queue) isClear(r route) bool {
 	if len(q.lanes) == 0 {
 		return true
 	}
-	if r.isResult && len(q.barriers) > 0 {
+	if r.isOutcome && len(q.barriers) > 0 {
 		return false
 	}
 	l := q.laneOf[r.from]
@@ -145,7 +147,7 @@ func (q *queue) addToLane(w *waiting) {
 	w.number = q.signals
 	l.messages = append(l.messages, w)
 	q.waiting += w.size
-	if !w.route.isResult {
+	if w.route.isBarrier {
 		q.barriers = append(q.barriers, w)
 	}
 	if q.largest == nil || w.size > q.largest.size {
@@ -233,10 +235,10 @@ func (q *queue) take() net.Buffers {
 	return batch
 }
 
-// isHeldBack reports whether w is a result that must wait for an earlier signal. That is never so for the oldest message in
+// isHeldBack reports whether w is an outcome that must wait for an earlier signal. That is never so for the oldest message in
 // the lanes, so one of them can always proceed.
 func (q *queue) isHeldBack(w *waiting) bool {
-	return w.route.isResult && len(q.barriers) > 0 && q.barriers[0].number < w.number
+	return w.route.isOutcome && len(q.barriers) > 0 && q.barriers[0].number < w.number
 }
 
 // forget releases a message whose last frame has been taken. It stays in q.barriers until the older ones have been taken, too.

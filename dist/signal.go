@@ -65,6 +65,10 @@ type Signal struct {
 	// ToAlias. A small reply may overtake its sender's large replies to other callers.
 	Reply bool
 
+	// Outcome marks a reply or an exit that is being sent to report how a function has ended. The function may have sent
+	// messages as any process, so the signal overtakes only replies and exits.
+	Outcome bool
+
 	// From is the sender, or zero if it is unknown. Signals are kept in order per sender, so set From even when it is
 	// not transmitted, as for KindDown with FromName and for KindSend to nodes without SEND_SENDER.
 	From gen.PID

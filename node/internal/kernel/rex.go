@@ -61,11 +61,11 @@ func (r rex) sbcast(m *process.Message, name gen.Atom, message any) any {
 
 // reply sends the result of a function. If the result can't be encoded, the caller gets an error instead.
 func (r rex) reply(m *process.Message, caller gen.PID, request, result any) {
-	process.Contain(func() error { return m.Reply(caller, etf.Tuple{rexName, result}) }, func(err error) {
+	process.Contain(func() error { return m.ReplyOutcome(caller, etf.Tuple{rexName, result}) }, func(err error) {
 		if e := process.Unencodable(err); e != nil {
 			call, _ := parseRexCall(request)
 			r.kernel.cfg.Logger.Error("result of a function can't be encoded", "function", call.String(), "peer", string(m.From.Node), "error", err)
-			_ = m.Reply(caller, etf.Tuple{rexName, Outcome{Exception: e}.RPC()})
+			_ = m.ReplyOutcome(caller, etf.Tuple{rexName, Outcome{Exception: e}.RPC()})
 		}
 	})
 }

@@ -69,6 +69,7 @@ func (k *Kernel) terminate(in *process.Inbound, target process.Target, reason er
 // inspect asks target for its state. sys:get_status/1 doesn't wait for messages, so it can show a process that has a backlog.
 func inspect(in *process.Inbound, target process.Target) {
 	if ordered, ok := target.(Ordered); ok && in.Request == gen.Atom("get_state") {
+		in.MarkOutcome() // the caller may be waiting for the effects of its casts
 		ordered.InspectInOrder(in)
 		return
 	}

@@ -140,7 +140,10 @@ func (j *Job) run(f func(context.Context)) {
 // Finish ends the Job with the result of its function as the exit reason. Because the result may be large, Finish waits
 // for room in the send queues.
 func (j *Job) Finish(reason error) {
-	j.end(reason, func(c *peers.Conn, sig *dist.Signal) error { return c.Send(context.Background(), sig) })
+	j.end(reason, func(c *peers.Conn, sig *dist.Signal) error {
+		sig.Outcome = true
+		return c.Send(context.Background(), sig)
+	})
 }
 
 // Discard ends a Job that was not run.

@@ -189,14 +189,16 @@ func (mon *inboundMonitor) cancelCall() {
 	}
 }
 
-// fire removes a monitor from its connection and its process, and sends its DOWN message. It returns false if the monitor
-// had already been removed.
+// fire removes the monitor of a failed call from its connection and its process, and sends its DOWN message. It returns false
+// if the monitor had already been removed.
 func (rs *Relations) fire(mon *inboundMonitor, reason any) bool {
 	if mon.conn.Theirs.Take(mon.ref) == nil {
 		return false
 	}
 	rs.removeInbound(mon)
-	rs.sendDown(mon, reason)
+	down := mon.down(reason)
+	down.Outcome = true
+	rs.notify(mon.conn, down, (*peers.Conn).Post)
 	return true
 }
 

@@ -134,12 +134,14 @@ func (rs *Relations) ended(pid gen.PID, reason error, send func(*peers.Conn, *di
 		if mon.conn.Theirs.Take(mon.ref) == nil {
 			continue
 		}
-		mon.cancelCall() // cancel here, because the caller won't send a demonitor signal once the monitor has fired
+		down := mon.down(reason)
+		down.Outcome = mon.call.Load() != nil // the process may have crashed while it was handling the call
+		mon.cancelCall()                      // cancel here, because the caller won't send a demonitor signal once the monitor has fired
 		if rs.table.Drainer.mayStillCall(mon) {
 			rs.sendDown(mon, gen.Atom("noproc"))
 			continue
 		}
-		rs.notify(mon.conn, mon.down(reason), send)
+		rs.notify(mon.conn, down, send)
 	}
 }
 

@@ -15,10 +15,11 @@ import (
 
 // returnPath describes how the outcome of a call reaches its caller.
 type returnPath struct {
-	respond func(reply any, err error) error // delivers the reply to a local actor; nil for other callers
-	tag     any                              // the first element of the reply
-	alias   gen.Ref                          // where the reply is sent; zero if the caller has no alias
-	items   *dist.Items                      // see PostItems; may be nil
+	respond   func(reply any, err error) error // delivers the reply to a local actor; nil for other callers
+	tag       any                              // the first element of the reply
+	alias     gen.Ref                          // where the reply is sent; zero if the caller has no alias
+	items     *dist.Items                      // see PostItems; may be nil
+	isOutcome bool                             // see MarkOutcome
 }
 
 // CallerConn returns the connection to the caller's node, or nil for a local actor. It differs from in.Conn if a process on
@@ -35,6 +36,7 @@ func (in *Inbound) CallerConn() *peers.Conn {
 // error. The value may be modified once Reply has returned or has called Waits.
 func (in *Inbound) Reply(value any) error {
 	return in.reply(value, func(c *peers.Conn, sig *dist.Signal) error {
+		sig.Outcome = true
 		if in.Waits == nil {
 			return c.Send(context.Background(), sig)
 		}
@@ -45,7 +47,11 @@ func (in *Inbound) Reply(value any) error {
 	})
 }
 
-// Post is like Reply but never blocks. Use it in the receive loop.
+// MarkOutcome makes Post keep the reply behind the messages that user code has sent, as Reply does; see dist.Signal.Outcome.
+// Call it before the call is passed to its target.
+func (in *Inbound) MarkOutcome() { in.back.isOutcome = true }
+
+// Post is like Reply but never blocks, and may overtake the messages of other processes. Use it in the receive loop.
 func (in *Inbound) Post(value any) { _ = in.reply(value, (*peers.Conn).Post) }
 
 // PostItems replies with {ok, list} and never blocks. items holds the elements of list, already encoded for the
@@ -99,6 +105,7 @@ func (in *Inbound) message(value any) (*peers.Conn, *dist.Signal) {
 	sig := &dist.Signal{
 		Kind:    dist.KindSend,
 		Reply:   true,
+		Outcome: in.back.isOutcome,
 		From:    in.To,
 		To:      in.From,
 		Token:   in.Trace.Token(),
@@ -136,5 +143,7 @@ func (in *Inbound) exit(reason any) {
 			return
 		}
 	}
-	in.table.post(in.message(&etf.Error{Reason: reason}))
+	c, sig := in.message(&etf.Error{Reason: reason})
+	sig.Outcome = true
+	in.table.post(c, sig)
 }

@@ -91,11 +91,16 @@ type Exit struct {
 
 // Reply sends a message in response to m. It never blocks. The error can be ignored unless the message
 // contains user values, which may fail to encode.
-func (m *Message) Reply(to gen.PID, message any) error {
+func (m *Message) Reply(to gen.PID, message any) error { return m.reply(to, message, false) }
+
+// ReplyOutcome is like Reply, but for the outcome of a function; see dist.Signal.Outcome.
+func (m *Message) ReplyOutcome(to gen.PID, message any) error { return m.reply(to, message, true) }
+
+func (m *Message) reply(to gen.PID, message any, isOutcome bool) error {
 	if m.Conn == nil || to.Node == "" {
 		return nil
 	}
-	sig := &dist.Signal{Kind: dist.KindSend, Reply: true, From: m.To, To: to, Token: m.Trace.Token(), Message: message}
+	sig := &dist.Signal{Kind: dist.KindSend, Reply: true, Outcome: isOutcome, From: m.To, To: to, Token: m.Trace.Token(), Message: message}
 	return m.Conn.Towards(to.Node).Post(sig)
 }
 
