@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"iter"
 	"slices"
@@ -71,6 +72,49 @@ func TestDownloadsShareTheRoundTripOfTheirConnection(t *testing.T) {
 				require.NoError(t, elixir.Node.Exit(gen.PID{}, stream, gen.Atom("shutdown")))
 			}
 			require.Equal(t, 1024, lastBatch(elixir, openFile(elixir, `:reader`), func() {}), request)
+		})
+	}
+}
+
+// A request that crosses a reply arrives right after that reply was sent, however distant the consumer is.
+func TestCrossingRequestsDoNotSlowOtherDownloads(t *testing.T) {
+	const next = `{:next, 1}`
+	for name, cross := range map[string]func(elixir *nodetest.Peer, jobs gen.PID, items chan<- int){
+		"several workers": func(elixir *nodetest.Peer, jobs gen.PID, items chan<- int) {
+			items <- 1
+			elixir.Async(jobs, next)
+			time.Sleep(time.Millisecond)
+			elixir.Async(jobs, next)
+		},
+		"a timeout": func(elixir *nodetest.Peer, jobs gen.PID, items chan<- int) {
+			time.AfterFunc(119*time.Millisecond, func() { items <- 1 })
+			elixir.Call(jobs, next, 100*time.Millisecond).Exits(`:timeout`)
+			time.AfterFunc(50*time.Millisecond, func() { items <- 2 })
+			elixir.Call(jobs, next).Store(etf.OK(nil))
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n, elixir := nodetest.Pair(t)
+			distantFiles(t, n, elixir)
+			items := make(chan int, 2)
+			require.NoError(t, node.ServeMethods(n, "queue", node.Methods{"jobs": func(ctx context.Context) iter.Seq[int] {
+				return func(yield func(int) bool) {
+					for {
+						select {
+						case item := <-items:
+							yield(item)
+						case <-ctx.Done():
+							return
+						}
+					}
+				}
+			}}))
+			var jobs gen.PID
+			elixir.Call("queue", `:jobs`).Store(etf.OK(&jobs))
+			cross(elixir, jobs, items)
+			require.Equal(t, 1024, lastBatch(elixir, openFile(elixir, `:reader`), func() {}), name)
+			require.NoError(t, elixir.Node.Exit(gen.PID{}, jobs, gen.Atom("shutdown")))
+			time.Sleep(time.Second) // lets the waiting worker see the exit
 		})
 	}
 }

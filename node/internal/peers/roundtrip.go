@@ -33,12 +33,21 @@ func (r *RoundTrip) Leave() {
 	}
 }
 
-// Observe records a response time, which must be positive, and returns the estimate.
-func (r *RoundTrip) Observe(d time.Duration) time.Duration {
+// Observe records a response time, which must be positive.
+func (r *RoundTrip) Observe(d time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.shortest == 0 || d < r.shortest {
 		r.shortest = d
 	}
-	return r.shortest
+}
+
+// AtMost returns the estimate, or limit if that is shorter or there is no estimate.
+func (r *RoundTrip) AtMost(limit time.Duration) time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.shortest == 0 {
+		return limit
+	}
+	return min(r.shortest, limit)
 }

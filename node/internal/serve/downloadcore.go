@@ -125,7 +125,7 @@ func (d *downloadCore) parse(in *process.Inbound) (request, error) {
 
 func (d *downloadCore) onRequest(r request) {
 	d.limit = r.limit
-	window := d.ahead.resize(r.Conn, maxWindow+d.lease.extension, d.lease.unread)
+	window := d.ahead.resize(r, maxWindow+d.lease.extension, d.lease.unread)
 	if d.isReader && r.acceptsLargeBatches() {
 		d.lease.extend(window - maxWindow)
 	}

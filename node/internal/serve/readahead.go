@@ -3,6 +3,8 @@ package serve
 import (
 	"time"
 
+	"ergo.services/ergo/gen"
+
 	"gonode/dist"
 	"gonode/node/internal/peers"
 )
@@ -18,20 +20,36 @@ const maxReadAhead = 1 << 20
 // grows while that rest is the smaller part.
 type readAhead struct {
 	replied   time.Time        // when the consumer was last sent items or the stream's pid; zero once it has asked again
-	roundTrip *peers.RoundTrip // belongs to the connection of the latest request; nil if there has been none
-	local     peers.RoundTrip  // used for a local actor, which has no connection
+	served    gen.PID          // the sender of the latest request, if there were items for it; otherwise zero
+	shortest  time.Duration    // the shortest pause of this download; zero before the first request
+	roundTrip *peers.RoundTrip // belongs to the connection of the latest remote request; nil if there has been none
 }
 
-// resize is called for each request, and returns the size that a window of at least maxWindow should now have. conn is the
-// connection of the request, and may be nil.
-func (a *readAhead) resize(conn *peers.Conn, window, unread int) int {
+// resize is called for each request, and returns the size that a window of at least maxWindow should now have.
+func (a *readAhead) resize(r request, window, unread int) int {
+	// A request may have crossed the last reply if it comes from another process, or if that reply was so late that the
+	// consumer may have timed out. The pause is then shorter than a round trip, and must not affect other downloads.
+	followsReply := a.shortest == 0 || r.From == a.served
+	a.served = gen.PID{}
+	if unread > 0 {
+		a.served = r.From
+	}
 	if a.replied.IsZero() { // the consumer has repeated its request, or there are several
 		return window
 	}
 	pause := max(time.Since(a.replied), 1)
 	a.replied = time.Time{}
-	a.join(conn)
-	roundTrip := a.roundTrip.Observe(pause)
+	if a.shortest == 0 || pause < a.shortest {
+		a.shortest = pause
+	}
+	roundTrip := a.shortest
+	if r.Conn != nil {
+		a.join(&r.Conn.RoundTrip)
+		if followsReply {
+			a.roundTrip.Observe(pause)
+		}
+		roundTrip = a.roundTrip.AtMost(a.shortest)
+	}
 	switch {
 	case unread == 0: // the source is slower than the consumer, and may stay idle
 		return maxWindow
@@ -43,12 +61,8 @@ func (a *readAhead) resize(conn *peers.Conn, window, unread int) int {
 	return window
 }
 
-// join makes the download share the round-trip time of conn, which may be nil.
-func (a *readAhead) join(conn *peers.Conn) {
-	roundTrip := &a.local
-	if conn != nil {
-		roundTrip = &conn.RoundTrip
-	}
+// join makes the download share the round-trip time of a connection.
+func (a *readAhead) join(roundTrip *peers.RoundTrip) {
 	if roundTrip == a.roundTrip {
 		return
 	}
