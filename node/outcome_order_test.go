@@ -39,10 +39,11 @@ type importer struct {
 	server, client *node.Node
 	store          *node.Mailbox
 	bulk           *node.Mailbox // the sender, which is unrelated to the processes that run the functions
+	opened         chan struct{} // closed when the client has the pid of a stream
 }
 
 func startImporter(t *testing.T, link func(net.Conn) net.Conn) *importer {
-	i := &importer{T: t}
+	i := &importer{T: t, opened: make(chan struct{})}
 	i.server, i.client = linkedPair(t, link)
 	var err error
 	i.store, err = i.client.Mailbox("")
@@ -55,7 +56,7 @@ func startImporter(t *testing.T, link func(net.Conn) net.Conn) *importer {
 		"inline":       node.Method{Func: i.put, Inline: true},
 		"fail":         func() error { i.put(); return errors.New("failed") },
 		"crash":        crash,
-		"empty":        func() iter.Seq[int] { return func(func(int) bool) { time.Sleep(time.Second); i.put() } },
+		"empty":        func() iter.Seq[int] { return func(func(int) bool) { <-i.opened; i.put() } },
 		"items":        func() iter.Seq[int] { return slices.Values([]int{1}) },
 		"upload(data)": func(r io.Reader) { _, _ = io.ReadAll(r); i.put() },
 	}))
@@ -77,6 +78,7 @@ func (i *importer) call(to any, request gen.Atom) error {
 
 func (i *importer) open(function gen.Atom) (stream gen.PID) {
 	require.NoError(i, i.client.Call(i.Context(), i.process("service"), function, etf.OK(&stream)))
+	close(i.opened)
 	return stream
 }
 
