@@ -49,6 +49,10 @@ type Config struct {
 	// Like, if not nil, turns TLS on with the options and defaults of an Erlang node. It cannot be combined with
 	// CertFile, KeyFile or CAFile. Package daemon sets it for the child of a node that uses TLS.
 	Like *ErlangNode
+
+	// ServerOptional is for a node that needs only outgoing connections. If the server options have the mistake that
+	// [ErrNoVerifyPeer] describes, New succeeds, and the node refuses all incoming TLS connections, as an Erlang node does.
+	ServerOptional bool
 }
 
 // TLS encrypts connections using the certificates from a [Config]. A nil *TLS is valid, and leaves
@@ -230,7 +234,7 @@ func (c Config) options(read func(string) ([]byte, error)) (client, server optio
 		}
 	}
 	c.Like.completeServer(&server)
-	if server.required && !server.verify {
+	if server.acceptsNobody() && !c.ServerOptional {
 		return client, server, fmt.Errorf("%s: %w", cmp.Or(c.OptFile, "-ssl_dist_opt"), ErrNoVerifyPeer)
 	}
 	return client, server, nil

@@ -62,6 +62,9 @@ func (t *TLS) Server(ctx context.Context, nc net.Conn, timeout time.Duration) (n
 	r := id.server
 	config := r.config.Clone()
 	config.VerifyConnection = func(state tls.ConnectionState) error {
+		if r.acceptsNobody() {
+			return ErrNoVerifyPeer
+		}
 		return r.check(state, x509.ExtKeyUsageClientAuth, "")
 	}
 	if r.verify {

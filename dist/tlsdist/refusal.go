@@ -45,6 +45,9 @@ func (t *TLS) Refused() []string {
 	return append(append([]string{}, id.client.refused...), id.server.refused...)
 }
 
+// acceptsNobody reports whether a server with these options requires a certificate that it never requests.
+func (o options) acceptsNobody() bool { return o.required && !o.verify }
+
 const anonymousHint = "add {fail_if_no_peer_cert, true} to the server options to reject them, as OTP 26 and later do by default"
 
 // acceptsAnonymous reports whether a server with these options accepts peers without a certificate, although Erlang

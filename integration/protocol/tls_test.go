@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -252,9 +254,15 @@ func TestCommandsUseAndDiagnoseTLS(t *testing.T) {
 		run := c.Gonode(fmt.Sprintf("run --name go@127.0.0.1 --strategy epmd --hosts a@127.0.0.1 --tls-cert %s --tls-ca %s", cert, ca.File))
 		run.Prints("up +a@127.0.0.1")
 		harness.EvalWithin(t, a, "['go@127.0.0.1']", "nodes()")
+		// With this file, an Erlang node accepts nobody, but still connects to other nodes.
+		outgoing := filepath.Join(t.TempDir(), "outgoing.conf")
+		options := fmt.Sprintf("[{server, [{fail_if_no_peer_cert, true}]}, {client, [{certfile, %q}, {cacertfile, %q}]}].", cert, ca.File)
+		require.NoError(t, os.WriteFile(outgoing, []byte(options), 0o600))
 		c.VerifyUsages([]harness.Usage{
 			{"the file of the Erlang nodes is enough", "ping a@127.0.0.1 --tls-optfile " + file, 0, "pong"},
 			{"a Go node answers as well", "ping go@127.0.0.1 --tls-optfile " + file, 0, "pong"},
+			{"a command needs no working server", "ping a@127.0.0.1 --tls-optfile " + outgoing, 0, "pong"},
+			{"a node needs a working server", "config check --tls-optfile " + outgoing, 1, "needs verify_peer"},
 			{"without certificate the node refuses", "ping a@127.0.0.1 --tls-ca " + ca.File, 4, "this node has no certificate"},
 			{"a certificate needs its own key", "config check --tls-cert " + cert + " --tls-key " + ca.File + " --tls-ca " + ca.File, 1, "private key does not match"},
 		})
@@ -265,6 +273,7 @@ func TestCommandsUseAndDiagnoseTLS(t *testing.T) {
 		}
 		c.VerifyDiagnoses(
 			harness.Diagnosis{"all is well", "a@127.0.0.1" + with(ca, cert), 0, "", "the cookie is correct"},
+			harness.Diagnosis{"the server accepts nobody", "a@127.0.0.1 --tls-optfile " + outgoing, 0, "", "the cookie is correct"},
 			harness.Diagnosis{"only the other node uses TLS", "a@127.0.0.1", 4, "tls", "--tls-optfile"},
 			harness.Diagnosis{"only this side uses TLS", "plain@127.0.0.1" + with(ca, cert), 5, "tls", "this command uses TLS"},
 			harness.Diagnosis{

@@ -306,8 +306,15 @@ func (f *PortFlags) Add(fs *pflag.FlagSet) {
 	AddValue(fs, &f.Port, input.Port, FlagOf("epmd_port"))
 }
 
-// TLSFlags are the flags for TLS.
+// TLSFlags are the TLS flags of commands that make only outgoing connections.
 type TLSFlags struct{ Files tlsdist.Config }
+
+// Config returns the TLS configuration of the command's temporary node.
+func (f *TLSFlags) Config() tlsdist.Config {
+	cfg := f.Files
+	cfg.ServerOptional = true
+	return cfg
+}
 
 // Add adds the flags to fs.
 func (f *TLSFlags) Add(fs *pflag.FlagSet) {

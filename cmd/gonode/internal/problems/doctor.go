@@ -166,7 +166,7 @@ func (f *doctorFlags) newDoctor(a *cli.App, targets []string) (*doctor.Doctor, e
 		d.Self = "gonode@" + host
 		d.Unnamed = true
 	}
-	if d.TLS, err = tlsdist.New(f.TLS.Files, d.Self, a.ErrorLogger()); err != nil {
+	if d.TLS, err = tlsdist.New(f.TLS.Config(), d.Self, a.ErrorLogger()); err != nil {
 		return nil, err
 	}
 	return d, nil

@@ -68,7 +68,7 @@ func (f *Flags) Config(a *cli.App, timeout time.Duration, targets ...string) (no
 	return node.Config{
 		Name:       f.Name,
 		Cookie:     cookie,
-		TLS:        f.TLS.Files,
+		TLS:        f.TLS.Config(),
 		Hidden:     true,
 		Visits:     func(peer string) bool { return f.Name == "" || !slices.Contains(targets, peer) },
 		Listen:     "127.0.0.1:0", // loopback is enough, because this node only makes outgoing connections
