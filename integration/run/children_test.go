@@ -53,6 +53,7 @@ var childSituations = []struct {
 	{name: "moved application", test: testChildOfMovedApplication},
 	{name: "panic without a burst", test: testChildPanicsWithoutBurst, onlyErlang: true},
 	{name: "panic after a burst", test: testChildPanicsAfterBurst},
+	{name: "panic after a burst of the application", test: testChildPanicsAfterBurstOfApplication},
 	{name: "missing loader", test: childFailsToStart("#!/missing/loader\n", "CGO_ENABLED=0")},
 	{name: "another platform", test: childFailsToStart("\x7fELF of another platform", "GOARCH")},
 }
@@ -209,9 +210,10 @@ func testChildOfMovedApplication(t *testing.T, f *family) {
 // A script may end right after its call has failed, so the report must not wait.
 func testChildPanicsWithoutBurst(t *testing.T, f *family) {
 	parent := f.startParent("shop@127.0.0.1", "")
+	harness.Eval(t, parent, "ok", "logger:update_handler_config(default, config, #{burst_limit_enable => true})")
 	harness.Eval(t, parent, "0", `begin
 		1 = erlang:trace_pattern({gonode_child, pause, 0}, [{'_', [], [{return_trace}]}], [local]),
-		erlang:trace(whereis(gonode_child:node_name(stock)), true, [call]),
+		erlang:trace(whereis(gonode_child:node_name(stock)), true, [call, set_on_spawn]),
 		children:call({crash, 120}),
 		receive {trace, _, return_from, _, Pause} -> Pause end end`)
 	awaitLog(t, parent, "panic: out of tea")
@@ -221,6 +223,20 @@ func testChildPanicsAfterBurst(t *testing.T, f *family) {
 	parent := f.startParent("shop@127.0.0.1", "")
 	harness.Eval(t, parent, "ok", "logger:update_handler_config(default, config, #{burst_limit_enable => true})")
 	parent.Eval(t, "children:call({crash, 7000})")
+	awaitLog(t, parent, "panic: out of tea")
+}
+
+// The burst limit belongs to the handler, so the events of all processes count. The application keeps logging until the
+// program has exited, because an idle handler resets its count.
+func testChildPanicsAfterBurstOfApplication(t *testing.T, f *family) {
+	parent := f.startParent("shop@127.0.0.1", "")
+	harness.Eval(t, parent, "ok", `logger:update_handler_config(default, config,
+		#{burst_limit_enable => true, burst_limit_max_count => 20, burst_limit_window_time => 3600000})`)
+	parent.Eval(t, `begin
+		[logger:warning("request") || _ <- lists:seq(1, 20)],
+		{ok, Timer} = timer:apply_interval(10, logger, warning, ["request"]),
+		children:call({crash, 0}),
+		timer:cancel(Timer) end`)
 	awaitLog(t, parent, "panic: out of tea")
 }
 

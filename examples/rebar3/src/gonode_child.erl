@@ -38,10 +38,10 @@
 -define(CONNECT_TIME, 60000).
 -define(EXIT_TIME, 1000).
 -define(PLAIN_DELAY, 500).
--define(BURST_TIME, 1100).
+-define(MAX_PAUSE, 1100).
 
-%% By default, logger drops events after 500 in a second. This leaves room for other processes.
--define(BURST_EVENTS, 400).
+%% A log handler that has used this share of its burst limit may reach the limit at any moment.
+-define(NEAR_LIMIT, 0.9).
 
 %% One run of the program. The pid is the Go process that takes control messages.
 -record(run, {port :: port(),
@@ -50,7 +50,7 @@
               pid :: pid() | undefined}).
 
 %% A release upgrade or downgrade passes this record between versions of the module, so its fields
-%% don't change. The process dictionary has the rest: app and logged_at.
+%% don't change. The process dictionary has the rest: app.
 -record(state, {program :: atom(),
                 path :: file:filename_all(),
                 options :: options(),
@@ -351,38 +351,49 @@ log_plain(#state{plain = Lines} = State) ->
     State#state{plain = []}.
 
 log(Level, Text, #state{program = Program}) ->
-    ?LOG(Level, "~ts: ~ts", [Program, Text], #{program => Program}),
-    case logger:allow(Level, ?MODULE) of
-        true -> record_event();
-        false -> ok
-    end.
+    ?LOG(Level, "~ts: ~ts", [Program, Text], #{program => Program}).
 
-record_event() ->
-    put(logged_at, lists:sublist([now_ms() | logged_at()], ?BURST_EVENTS)),
-    ok.
-
-%% Returns the times of the latest events, newest first.
-logged_at() ->
-    case get(logged_at) of
-        undefined -> [];
-        Times -> Times
-    end.
-
-%% After a burst, logger drops all events for up to a second. The report of a failure then waits
-%% until that second is over. The restart doesn't wait.
+%% After a burst from any process, a log handler drops all events for up to a second. The report
+%% of a failure then waits until that second is over. The restart doesn't wait.
 await_logger(State) ->
+    {_, Ref} = spawn_monitor(fun() -> timer:sleep(pause()) end),
+    await_pause(Ref, State).
+
+await_pause(Ref, State) ->
     receive
-        launch -> await_logger(handle(launch, State))
-    after pause() ->
-        State
+        launch -> await_pause(Ref, handle(launch, State));
+        {'DOWN', Ref, process, _, _} -> State
     end.
 
+%% Returns how long it will take until all of OTP's log handlers accept events.
 pause() ->
-    Times = logged_at(),
-    case length(Times) of
-        ?BURST_EVENTS -> max(lists:last(Times) + ?BURST_TIME - now_ms(), 0);
-        _Fewer -> 0
+    Start = now_ms(),
+    Deadline = Start + ?MAX_PAUSE,
+    Handlers = [list_to_atom(lists:concat([Module, "_", Id]))
+                || #{module := Module, id := Id} <- logger:get_handler_config(),
+                   lists:member(Module, [logger_std_h, logger_disk_log_h])],
+    Times = [accepts_at(Handler, Deadline) || Handler <- Handlers],
+    time_until(min(lists:max([Start | Times]), Deadline)).
+
+%% A handler responds when it has processed the events in its queue. Its state is undocumented.
+accepts_at(Handler, Deadline) ->
+    try sys:get_state(Handler, time_until(Deadline)) of
+        #{mode := drop} ->
+            Deadline;
+        #{burst_limit_enable := false} ->
+            now_ms();
+        #{burst_msg_count := Count, burst_limit_max_count := Max} when Count < Max * ?NEAR_LIMIT ->
+            now_ms();
+        #{burst_win_ts := Microseconds, burst_limit_window_time := Window} ->
+            Microseconds div 1000 + Window + 1;
+        _Unknown ->
+            Deadline
+    catch
+        exit:_NoResponse -> Deadline
     end.
+
+time_until(Time) ->
+    max(Time - now_ms(), 0).
 
 now_ms() ->
     erlang:monotonic_time(millisecond).

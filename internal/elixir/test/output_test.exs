@@ -39,31 +39,76 @@ defmodule Gonode.OutputTest do
     refute_received {:info, _}
   end
 
-  # Times that lie far ahead make a pause last longer than the test.
-  defp fail_after_events(output, count) do
-    times = List.duplicate(System.monotonic_time(:millisecond) + 3_600_000, count)
-    output |> Output.logged(times) |> Output.finish(["panic"]) |> Output.flush(false)
+  # Adds a handler, and replaces its process with one that has the given changes in its state.
+  defp fake_handler(change) do
+    :ok = :logger.add_handler(:fake, :logger_std_h, %{level: :none})
+    on_exit(fn -> :logger.remove_handler(:fake) end)
+    real = Process.whereis(:logger_std_h_fake)
+    state = change.(:sys.get_state(real))
+    Process.unregister(:logger_std_h_fake)
+    {:ok, fake} = Agent.start(fn -> state end, name: :logger_std_h_fake)
+
+    on_exit(fn ->
+      Agent.stop(fake)
+      Process.register(real, :logger_std_h_fake)
+    end)
+  end
+
+  # Reports a failure, and returns for how many milliseconds the report has paused.
+  defp pause_of_report(output) do
+    tracer = self()
+    :erlang.trace_pattern({Output, :pause, 0}, [{:_, [], [{:return_trace}]}], [:local])
+
+    spawn_link(fn ->
+      :erlang.trace(self(), true, [:call, :set_on_spawn, tracer: tracer])
+      output |> Output.finish(["panic"]) |> Output.flush(false)
+    end)
+
+    assert_receive {:trace, _, :return_from, {Output, :pause, 0}, pause}
+    assert_receive {:error, "go: panic"}
+    pause
+  end
+
+  # A window that lasts an hour is still open, however slowly the test runs.
+  defp after_events(state, count) do
+    %{state | burst_msg_count: count, burst_limit_window_time: 3_600_000}
   end
 
   test "a failure is reported at once if there was no burst", %{output: output} do
-    fail_after_events(output, 399)
-    assert_receive {:error, "go: panic"}
+    fake_handler(&after_events(&1, 449))
+    assert pause_of_report(output) == 0
   end
 
-  test "the report of a failure waits after a burst", %{output: output} do
+  test "a failure is reported at once if the burst is over", %{output: output} do
+    fake_handler(&%{&1 | burst_msg_count: 500, burst_win_ts: &1.burst_win_ts - 2_000_000})
+    assert pause_of_report(output) == 0
+  end
+
+  test "a failure is reported at once if bursts are not limited", %{output: output} do
+    fake_handler(&%{after_events(&1, 500) | burst_limit_enable: false})
+    assert pause_of_report(output) == 0
+  end
+
+  defp assert_report_waits(output) do
     start = System.monotonic_time(:millisecond)
-    output = output |> Output.append(String.duplicate("\x1EWlow\n", 500)) |> Output.flush(true)
-    assert_receive {:logged, times}
-    output |> Output.logged(times) |> Output.finish(["panic"]) |> Output.flush(false)
+    output |> Output.finish(["panic"]) |> Output.flush(false)
     assert_receive {:error, "go: panic"}
     assert System.monotonic_time(:millisecond) - start >= 1000
   end
 
-  test "events that Logger ignores are no burst", %{output: output} do
-    :ok = :logger.set_module_level(Output, :warning)
-    on_exit(fn -> :logger.unset_module_level(Output) end)
-    output |> Output.append("\x1EIloaded\n\x1EWlow\n") |> Output.flush(true)
-    assert_receive {:logged, [_warning]}
+  test "the report of a failure waits after a burst of other processes", %{output: output} do
+    fake_handler(&after_events(&1, 450))
+    assert_report_waits(output)
+  end
+
+  test "the report of a failure waits for a handler in drop mode", %{output: output} do
+    fake_handler(&%{&1 | mode: :drop})
+    assert_report_waits(output)
+  end
+
+  test "the report of a failure waits for a handler with an unknown state", %{output: output} do
+    fake_handler(fn _state -> :unknown end)
+    assert_report_waits(output)
   end
 
   test "the oldest output is dropped when too much is waiting", %{output: output} do

@@ -222,7 +222,6 @@ defmodule Gonode.Child do
     %{state | output: Output.append(state.output, data)}
   end
 
-  defp handle({:logged, times}, state), do: %{state | output: Output.logged(state.output, times)}
   defp handle(:flush, state), do: flush(state)
   defp handle({:DOWN, _, :process, pid, _}, state) when node(pid) == node(), do: flush(state)
   defp handle(_outdated, state), do: state

@@ -8,11 +8,11 @@ defmodule Gonode.Output do
 
   Another process calls Logger, so that a slow Logger can't fill the mailbox of the buffer's owner.
   If Logger falls behind, the oldest output is dropped. The owner must call `flush/2` when it
-  receives `:flush`, or a `:DOWN` message for a local process, and `logged/2` when it receives
-  `{:logged, times}`.
+  receives `:flush`, or a `:DOWN` message for a local process.
 
-  After a burst, Logger drops all events for up to a second. The report of a failure then waits
-  until that second is over. In the buffer, a record with the letter P marks that pause.
+  After a burst from any process, a log handler drops all events for up to a second. The report of
+  a failure then waits until that second is over. In the buffer, a record with the letter P marks
+  that pause.
   """
 
   @opaque t :: %{
@@ -20,25 +20,24 @@ defmodule Gonode.Output do
             data: binary(),
             dropped: non_neg_integer(),
             due: integer(),
-            flushing: boolean(),
-            logged_at: [integer()]
+            flushing: boolean()
           }
 
   # How long plain output waits, in milliseconds.
   @plain_delay 500
 
-  # By default, Logger drops events after 500 in 1000 ms. This leaves room for other processes.
-  @burst_events 400
-  @burst_time 1100
+  # The longest pause before the report of a failure, in milliseconds.
+  @max_pause 1100
+
+  # A log handler that has used this share of its burst limit may reach the limit at any moment.
+  @near_limit 0.9
 
   @max_size 1_048_576
   @levels %{"D" => :debug, "I" => :info, "W" => :warning, "E" => :error}
 
   @doc "Returns an empty buffer for the program called `name`."
   @spec new(String.t()) :: t()
-  def new(name) do
-    %{name: name, data: "", dropped: 0, due: now(), flushing: false, logged_at: []}
-  end
+  def new(name), do: %{name: name, data: "", dropped: 0, due: now(), flushing: false}
 
   @doc "Returns whether some output has not been logged yet."
   @spec pending?(t()) :: boolean()
@@ -99,17 +98,10 @@ defmodule Gonode.Output do
       output
     else
       batch = binary_part(data, 0, size)
-      # After a hot upgrade, the buffer may be from a version without this key.
-      times = Map.get(output, :logged_at, [])
-      owner = self()
-      spawn_monitor(fn -> send(owner, {:logged, log_all(name, batch, dropped, times)}) end)
+      spawn_monitor(fn -> log_all(name, batch, dropped) end)
       hold(%{output | data: drop(data, size), dropped: 0}, 0)
     end
   end
-
-  @doc "Stores the times at which the latest events were logged, newest first."
-  @spec logged(t(), [integer()]) :: t()
-  def logged(output, times), do: Map.put(output, :logged_at, times)
 
   @doc "Logs a message about the program called `name`."
   @spec log(String.t(), :logger.level(), binary()) :: :ok
@@ -118,34 +110,42 @@ defmodule Gonode.Output do
     :logger.log(level, "#{name}: #{text}", %{domain: [:elixir], program: name})
   end
 
-  defp log_all(name, data, dropped, times) do
+  defp log_all(name, data, dropped) do
     if dropped > 0, do: log(name, :warning, "dropped #{dropped} bytes of output")
 
-    ~r/\x1E([DIWEP])([^\n]*)|(?:[^\x1E\n]+\n?){1,50}/
-    |> Regex.scan(data)
-    |> Enum.reduce(times, fn
-      [_, "P", _], times -> await_logger(times)
-      [_, level, text], times -> emit(name, @levels[level], restore_newlines(text), times)
-      [lines], times -> emit(name, :info, String.trim_trailing(lines, "\n"), times)
+    Enum.each(Regex.scan(~r/\x1E([DIWEP])([^\n]*)|(?:[^\x1E\n]+\n?){1,50}/, data), fn
+      [_, "P", _] -> Process.sleep(pause())
+      [_, level, text] -> log(name, @levels[level], String.replace(text, "\x1F", "\n"))
+      [lines] -> log(name, :info, String.trim_trailing(lines, "\n"))
     end)
-    |> Enum.take(@burst_events)
   end
 
-  # Logs an event, and adds its time to `times` unless Logger ignores its level.
-  defp emit(name, level, text, times) do
-    log(name, level, text)
-    if :logger.allow(level, __MODULE__), do: [now() | times], else: times
+  # Returns how long it will take until all of OTP's log handlers accept events.
+  defp pause do
+    deadline = now() + @max_pause
+
+    times =
+      for %{module: module, id: id} <- :logger.get_handler_config(),
+          module in [:logger_std_h, :logger_disk_log_h],
+          do: accepts_at(:"#{module}_#{id}", deadline)
+
+    [now() | times] |> Enum.max() |> min(deadline) |> time_until()
   end
 
-  defp await_logger(times) do
-    if start = Enum.at(times, @burst_events - 1) do
-      Process.sleep(max(start + @burst_time - now(), 0))
+  # A handler responds when it has processed the events in its queue. Its state is undocumented.
+  defp accepts_at(handler, deadline) do
+    case :sys.get_state(handler, time_until(deadline)) do
+      %{mode: :drop} -> deadline
+      %{burst_limit_enable: false} -> now()
+      %{burst_msg_count: n, burst_limit_max_count: max} when n < max * @near_limit -> now()
+      %{burst_win_ts: micros, burst_limit_window_time: window} -> div(micros, 1000) + window + 1
+      _unknown -> deadline
     end
-
-    times
+  catch
+    :exit, _no_response -> deadline
   end
 
-  defp restore_newlines(text), do: String.replace(text, "\x1F", "\n")
+  defp time_until(time), do: max(time - now(), 0)
 
   defp drop(binary, size), do: binary_part(binary, size, byte_size(binary) - size)
 
