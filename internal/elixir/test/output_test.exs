@@ -4,9 +4,13 @@ defmodule Gonode.OutputTest do
   alias Gonode.Output
 
   setup do
-    forward = fn %{level: level, msg: {:string, text}}, test ->
-      send(test, {level, text})
-      :stop
+    forward = fn
+      %{level: level, msg: {:string, text}}, test ->
+        send(test, {level, text})
+        :stop
+
+      _progress_report, _test ->
+        :stop
     end
 
     :ok = :logger.add_primary_filter(:output_test, {forward, self()})
@@ -39,7 +43,7 @@ defmodule Gonode.OutputTest do
     refute_received {:info, _}
   end
 
-  # Adds a handler, and replaces its process with one that has the given changes in its state.
+  # Adds a handler, and replaces its process with one that has a changed state.
   defp fake_handler(change) do
     :ok = :logger.add_handler(:fake, :logger_std_h, %{level: :none})
     on_exit(fn -> :logger.remove_handler(:fake) end)
