@@ -27,3 +27,17 @@ func TestConnectedNodeWithShortNameIsRecognizedAtItsAddress(t *testing.T) {
 	require.Equal(t, engine.KindRenamed, d.Kind, d.Reason)
 	require.Equal(t, before, n.Nodes()[0].ConnectionID)
 }
+
+// A peer that uses net_kernel:allow refuses probes, so its connection is the only evidence.
+func TestInboundConnectionIsRecognizedAtItsAddress(t *testing.T) {
+	t.Parallel()
+	var book addressBook
+	n := book.start(t, "go@ops", nil)
+	shop := book.start(t, "shop@web2", []string{"shop@10.0.0.6", "jobs@10.0.0.6"})
+	changes := n.Events().Subscribe(t.Context())
+	require.NoError(t, shop.Connect(testContext(t), n.Name()))
+	next[events.NodeUp](t, changes)
+
+	require.Equal(t, shop.Name(), n.connectedAt(t.Context(), "shop@10.0.0.6"))
+	require.Empty(t, n.connectedAt(t.Context(), "jobs@10.0.0.6"))
+}

@@ -111,7 +111,8 @@ func (n *Node) checkAlias(ctx context.Context, listed, own string) error {
 	return err
 }
 
-// connectedAt returns the name of the node that this node has connected to at the address of the listed name, or "".
+// connectedAt returns the name of the node that is connected at the address of the listed name, or "". An inbound connection
+// comes from another port, so its host and the basename of its node must match instead.
 func (n *Node) connectedAt(ctx context.Context, listed string) string {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.SetupTime)
 	defer cancel()
@@ -119,8 +120,16 @@ func (n *Node) connectedAt(ctx context.Context, listed string) string {
 	if err != nil {
 		return ""
 	}
+	host, port, _ := net.SplitHostPort(address)
+	ips, _, _ := n.cfg.hosts.Lookup(ctx, host) // without addresses, no connection matches
+	alive, _, _ := strings.Cut(listed, "@")
 	for _, c := range n.peers.Conns() {
-		if !c.Inbound && c.RemoteAddr().String() == address {
+		peerIP, peerPort, _ := net.SplitHostPort(c.RemoteAddr().String())
+		isSameNode := peerPort == port
+		if c.Inbound {
+			isSameNode = strings.HasPrefix(string(c.Name), alive+"@")
+		}
+		if isSameNode && slices.Contains(ips, peerIP) {
 			return string(c.Name)
 		}
 	}
@@ -240,6 +249,10 @@ func (n *Node) probeName(ctx context.Context, listed string) error {
 		if other := n.connectedAt(ctx, listed); other != "" && other != listed {
 			return wrongName(listed, other)
 		}
+	}
+	if e.Kind == handshake.ErrTimeout { // the real handshake would only time out again
+		e.Peer = listed
+		return err
 	}
 	if own == "" || own == listed {
 		return nil

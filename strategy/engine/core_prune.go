@@ -87,8 +87,11 @@ func (c *core) whyKeep(t *target, now time.Time, o *actions) string {
 		o.wakeAt(t.servedUntil)
 		return "it is calling this node"
 	}
+	// A topology that keeps failing must not keep the nodes of another one forever.
+	giveUp := t.unwantedSince.Add(leaveFor)
 	for _, name := range t.handover.heirs {
-		if s := c.sources[name]; s != nil && s.mayYetList(t, now, o) {
+		if s := c.sources[name]; s != nil && giveUp.After(now) && s.mayYetList(t, now, o) {
+			o.wakeAt(giveUp)
 			return "topology " + name + " has not listed all its nodes yet"
 		}
 	}
