@@ -3,13 +3,11 @@ package global
 import (
 	"context"
 	"embed"
-	"errors"
 	"fmt"
 	"slices"
 
 	"ergo.services/ergo/gen"
 
-	"gonode/dist"
 	"gonode/etf"
 	"gonode/internal/delegate"
 	"gonode/internal/otp/evaluate"
@@ -27,22 +25,14 @@ func run(ctx context.Context, n *node.Node, peer, program string, variables map[
 	return evaluate.Program{Files: programs, Name: program}.Run(ctx, call, variables, result)
 }
 
-// checkErlang returns ErrNoNodes for a peer that doesn't run Erlang's global module, such as a Go or C node.
-func checkErlang(ctx context.Context, n *node.Node, peer string) error {
-	_, err := n.Whereis(node.NoConnect(ctx), peer, "global_name_server")
-	if errors.Is(err, gen.ErrProcessUnknown) || errors.Is(err, dist.ErrUnsupported) {
-		return ErrNoNodes
-	}
-	return err
-}
-
 // A view is what the connected Erlang nodes know about the names of some registrations. Its methods identify a
 // registration by its index.
 type view struct {
 	node          *node.Node
 	registrations []*registration
 	members       []member // in the order of preference
-	taken         []bool   // another process has the name
+	taken         []bool   // another process has the name, or it has been given up
+	connections   []uint64 // the IDs of the connections after the last response
 	partial       bool     // a node has failed or not responded
 }
 
@@ -58,12 +48,12 @@ type table struct {
 	Nodes  []string
 }
 
-// look queries all Erlang nodes for the names of the registrations. It fails if none responds.
-func look(ctx context.Context, n *node.Node, registrations []*registration) (*view, error) {
+// look queries the Erlang nodes among peers for the names of the registrations. It fails if none responds.
+func look(ctx context.Context, n *node.Node, peers func() []node.Peer, registrations []*registration) (*view, error) {
 	v := &view{node: n, registrations: registrations, taken: make([]bool, len(registrations))}
 	failure := ErrNoNodes
 	err := delegate.Search[table]{
-		Nodes: n.Nodes,
+		Nodes: peers,
 		Query: v.query,
 		Use: func(peer node.Peer, t table, err error) delegate.Verdict {
 			if err == nil {
@@ -74,15 +64,17 @@ func look(ctx context.Context, n *node.Node, registrations []*registration) (*vi
 			}
 			return delegate.Unsuitable
 		},
-		CanSkip: v.skip,
+		CanSkip: true,
+		Skipped: func() { v.partial = true },
 	}.Run(ctx)
+	v.connections = connectionIDs(n)
 	if err == nil && len(v.members) == 0 {
 		err = failure
 	}
 	return v, err
 }
 
-func (v *view) query(ctx context.Context, peer string) (t table, err error) {
+func (v *view) query(ctx context.Context, peer node.Peer) (t table, err error) {
 	if err := checkErlang(ctx, v.node, peer); err != nil {
 		return t, err
 	}
@@ -90,9 +82,9 @@ func (v *view) query(ctx context.Context, peer string) (t table, err error) {
 	for _, r := range v.registrations {
 		names = append(names, r.name)
 	}
-	err = run(ctx, v.node, peer, "owners.erl", map[string]any{"Names": names}, &t)
+	err = run(ctx, v.node, peer.Name, "owners.erl", map[string]any{"Names": names}, &t)
 	if err == nil && len(t.Owners) != len(names) {
-		err = fmt.Errorf("%s returned %d owners for %d names", peer, len(t.Owners), len(names))
+		err = fmt.Errorf("%s returned %d owners for %d names", peer.Name, len(t.Owners), len(names))
 	}
 	return t, err
 }
@@ -101,7 +93,7 @@ func (v *view) query(ctx context.Context, peer string) (t table, err error) {
 func (v *view) add(m member) delegate.Verdict {
 	v.members = append(v.members, m)
 	for i, owner := range m.Owners {
-		if pid, ok := owner.(gen.PID); ok && pid != v.registrations[i].pid {
+		if pid, ok := owner.(gen.PID); ok && v.isRival(i, pid) {
 			v.taken[i] = true
 		}
 	}
@@ -111,20 +103,13 @@ func (v *view) add(m member) delegate.Verdict {
 	return delegate.Done
 }
 
-// skip reports whether the view is safe to use without a node that doesn't respond.
-func (v *view) skip(silent node.Peer) bool {
-	v.partial = true
-	// A node that is connected to a member is either part of its cluster, where claim.erl waits for it, or no Erlang node.
-	if slices.ContainsFunc(v.members, func(m member) bool { return slices.Contains(m.Nodes, silent.Name) }) {
+// isRival reports whether pid stands in the way of a registration. A node lists a local process for a moment after its exit.
+func (v *view) isRival(i int, pid gen.PID) bool {
+	own := v.registrations[i].pid
+	if pid.Node != own.Node || pid.Creation != own.Creation {
 		return true
 	}
-	// Any other node may be the only one that knows the owner of a name that seems free.
-	for i := range v.registrations {
-		if !v.taken[i] && !v.isKnown(i) {
-			return false
-		}
-	}
-	return true
+	return pid != own && isAlive(v.node, pid)
 }
 
 // fill registers the names on the members that lack them, except for names that are taken. It carries on after an error,
@@ -145,7 +130,7 @@ func (v *view) claim(ctx context.Context, m member) error {
 	for i, r := range v.registrations {
 		if !v.taken[i] && m.Owners[i] != r.pid {
 			missing = append(missing, i)
-			claims = append(claims, etf.Tuple{r.name, r.pid})
+			claims = append(claims, etf.Tuple{r.name, r.pid, m.Owners[i]})
 		}
 	}
 	if len(missing) == 0 {

@@ -10,11 +10,18 @@
 //
 // Each Erlang node connects to the Go node to monitor a registered process, and drops the name when that connection
 // fails. So whenever its connections change, the Go node checks its names on all nodes, and registers the missing ones
-// again. Only registering takes global's lock.
+// again. Only registering takes global's lock. If a node has lost a name although it has stayed connected, as after
+// global:unregister_name/1 or global:re_register_name/2, the Go node gives the name up.
 //
 // A Go node that is cut off alone is not told when another process takes its name, and its own process keeps running.
 // After it has reconnected, the other process keeps the name. The Go node checks every second whether the name is free,
 // and then registers it again. A process that must not work without its name can compare [Whereis] with its own pid.
+//
+// # Nodes that hang
+//
+// Once one Erlang node has responded, the package waits about a second at most for the others, and doesn't wait for a peer
+// that it has already found to be no Erlang node. A name that only hung nodes know therefore seems free. If it is
+// registered again, the conflict is resolved as after a partition.
 //
 // # Separate clusters
 //

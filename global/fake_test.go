@@ -80,6 +80,18 @@ func (c *fakeCluster) register(name any, pid gen.PID) {
 	}
 }
 
+// set changes a name on all members without monitoring the process. The zero pid unregisters the name.
+func (c *fakeCluster) set(name any, pid gen.PID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, m := range c.members {
+		m.names[etf.KeyOf(name)] = pid
+		if pid == (gen.PID{}) {
+			delete(m.names, etf.KeyOf(name))
+		}
+	}
+}
+
 func (m *fakeMember) nameCount() int {
 	m.cluster.mu.Lock()
 	defer m.cluster.mu.Unlock()
@@ -120,7 +132,7 @@ func (m *fakeMember) evaluate(_ any, bindings []etf.Tuple, _, _, _ any) (map[gen
 	for _, claim := range inputs["Claims"] {
 		name, pid := claim.(etf.Tuple)[0], claim.(etf.Tuple)[1].(gen.PID)
 		owner, taken := m.whereis(name).(gen.PID)
-		granted := !taken || owner == pid
+		granted := !taken || owner == pid || owner == claim.(etf.Tuple)[2]
 		if granted {
 			m.cluster.register(name, pid)
 		}

@@ -19,9 +19,10 @@ var ErrNoNodes = errors.New("no Erlang node is connected")
 // is a binary in Erlang, whereas gen.Atom("geo") is an atom. If any connected node knows another process by that name,
 // the error wraps gen.ErrTaken. A process can have several names, and registering one of them again succeeds.
 //
-// The process keeps the name until it exits, no matter which Erlang nodes leave; see the package documentation for lost
-// connections. The context applies only to the initial registration. As in Erlang, that waits while a node of the cluster
-// hangs. If ctx is done first, the name may still get registered, so either call Register again or stop the process.
+// The process keeps the name until it exits or an Erlang node unregisters or reassigns the name, no matter which nodes
+// leave; see the package documentation for lost connections. The context applies only to the initial registration. As in
+// Erlang, that waits while a node of the cluster hangs. If ctx is done first, the name may still get registered, so
+// either call Register again or stop the process.
 //
 // If a network partition heals and both sides have registered the same name for different processes, one of
 // the processes is killed, as with global:register_name/2. For this to work when node.Config.Permissions is
@@ -68,10 +69,10 @@ func Whereis(ctx context.Context, n *node.Node, name any) (gen.PID, error) {
 	var owner gen.PID
 	outcome := ErrNoNodes
 	err := delegate.Search[any]{
-		Nodes: n.Nodes,
-		Query: func(ctx context.Context, peer string) (found any, err error) {
+		Nodes: func() []node.Peer { return candidates(n) },
+		Query: func(ctx context.Context, peer node.Peer) (found any, err error) {
 			if err = checkErlang(ctx, n, peer); err == nil {
-				err = n.RPC(ctx, peer, "global", "whereis_name", &found, name)
+				err = n.RPC(ctx, peer.Name, "global", "whereis_name", &found, name)
 			}
 			return found, err
 		},
@@ -89,7 +90,7 @@ func Whereis(ctx context.Context, n *node.Node, name any) (gen.PID, error) {
 			outcome = gen.ErrProcessUnknown
 			return delegate.Continue
 		},
-		CanSkip: func(node.Peer) bool { return true },
+		CanSkip: true,
 	}.Run(ctx)
 	if err == nil {
 		err = outcome

@@ -160,7 +160,7 @@ func TestNameThatAnyNodeKnowsIsFoundAndTaken(t *testing.T) {
 		var booting, cluster fakeCluster
 		booting.connect(t, n)
 		time.Sleep(time.Second)
-		member, peer := cluster.connect(t, n)
+		member, _ := cluster.connect(t, n)
 		owner, rival := newProcess(t, member.node).PID(), newProcess(t, n).PID()
 		cluster.register("stock", owner)
 
@@ -168,12 +168,6 @@ func TestNameThatAnyNodeKnowsIsFoundAndTaken(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, owner, found)
 		require.ErrorIs(t, Register(t.Context(), n, "stock", rival), gen.ErrTaken)
-
-		peer.Suspend()
-		defer peer.Resume()
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-		defer cancel()
-		require.ErrorIs(t, Register(ctx, n, "stock", rival), context.DeadlineExceeded)
 		require.Zero(t, booting.lockCount())
 	})
 }
@@ -198,7 +192,7 @@ func TestHealthyNodeAnswersForHungOne(t *testing.T) {
 		require.Equal(t, owner, found)
 		_, err = Whereis(ctx, n, "nobody")
 		require.ErrorIs(t, err, gen.ErrProcessUnknown)
-		require.NoError(t, Register(ctx, n, "geo", newProcess(t, n).PID()), "the hung node may be a Go node")
+		require.NoError(t, Register(ctx, n, "geo", newProcess(t, n).PID()), "the hung node may have been dropped by the cluster")
 	})
 }
 
@@ -218,6 +212,108 @@ func TestHungNodeOutsideTheClusterDoesNotDelayRestoring(t *testing.T) {
 		time.Sleep(settleTime)
 		peer.Reconnect()
 		time.Sleep(settleTime)
+		require.Equal(t, pid, member.whereis("geo"))
+	})
+}
+
+func TestHungNodeOutsideTheClusterDoesNotBlockRegister(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.Start(t)
+		var cluster, other fakeCluster
+		outsider, hung := other.connect(t, n)
+		member, _ := cluster.connect(t, n)
+		hung.Suspend()
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		pid := newProcess(t, n).PID()
+		err := Register(ctx, n, "geo", pid)
+		hung.Resume()
+		require.NoError(t, err)
+		require.Equal(t, pid, member.whereis("geo"))
+		time.Sleep(settleTime)
+		require.Equal(t, pid, outsider.whereis("geo"))
+	})
+}
+
+func TestHungGoNodeCausesNoDelay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, worker := nodetest.Pair(t)
+		var cluster fakeCluster
+		cluster.connect(t, n)
+		require.NoError(t, Register(t.Context(), n, "first", newProcess(t, n).PID()))
+		worker.Suspend()
+		defer worker.Resume()
+
+		began := time.Now()
+		require.NoError(t, Register(t.Context(), n, "second", newProcess(t, n).PID()))
+		_, err := Whereis(t.Context(), n, "nobody")
+		require.ErrorIs(t, err, gen.ErrProcessUnknown)
+		require.Zero(t, time.Since(began))
+	})
+}
+
+func TestNameThatWasGivenUpIsNotRestored(t *testing.T) {
+	for _, how := range []string{"unregistered", "taken over"} {
+		t.Run(how, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := nodetest.Start(t)
+				var cluster fakeCluster
+				member, _ := cluster.connect(t, n)
+				pid := newProcess(t, n).PID()
+				require.NoError(t, Register(t.Context(), n, "geo", pid))
+				time.Sleep(settleTime)
+				successor := newProcess(t, member.node)
+				if how == "unregistered" {
+					cluster.set("geo", gen.PID{})
+				} else {
+					cluster.register("geo", successor.PID())
+				}
+				nodetest.NewPeer(t, n)
+				time.Sleep(settleTime)
+				successor.Close()
+				time.Sleep(settleTime)
+				require.Zero(t, member.nameCount())
+				require.NotContains(t, keepers, n)
+
+				require.NoError(t, Register(t.Context(), n, "geo", pid))
+				require.Equal(t, pid, member.whereis("geo"))
+			})
+		})
+	}
+}
+
+// The node that stays connected sees the same as in a takeover.
+func TestNameThatDisconnectedNodeGaveAwayIsRestored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.Start(t)
+		var cluster fakeCluster
+		steady, _ := cluster.connect(t, n)
+		member, peer := cluster.connect(t, n)
+		pid := newProcess(t, n).PID()
+		require.NoError(t, Register(t.Context(), n, "geo", pid))
+		time.Sleep(settleTime)
+		peer.Disconnect()
+		time.Sleep(settleTime)
+		cluster.set("geo", newProcess(t, member.node).PID())
+		peer.Reconnect()
+		time.Sleep(settleTime)
+
+		cluster.set("geo", gen.PID{})
+		time.Sleep(settleTime)
+		require.Equal(t, pid, steady.whereis("geo"))
+	})
+}
+
+func TestNameOfExitedProcessIsFree(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.Start(t)
+		var cluster fakeCluster
+		member, _ := cluster.connect(t, n)
+		previous, pid := newProcess(t, n), newProcess(t, n).PID()
+		cluster.set("geo", previous.PID())
+		require.ErrorIs(t, Register(t.Context(), n, "geo", pid), gen.ErrTaken)
+		previous.Close()
+		require.NoError(t, Register(t.Context(), n, "geo", pid))
 		require.Equal(t, pid, member.whereis("geo"))
 	})
 }

@@ -31,7 +31,7 @@ var (
 	keepers   = make(map[*node.Node]*keeper) // a node has a keeper while it has registrations
 )
 
-// keep keeps a name registered until its process exits. It replaces an earlier registration of the name.
+// keep keeps a name registered until its process exits or it is given up. It replaces an earlier registration of the name.
 func keep(n *node.Node, r *registration) {
 	keepersMu.Lock()
 	k := keepers[n]
@@ -49,15 +49,15 @@ func keep(n *node.Node, r *registration) {
 	if replaced != nil {
 		replaced.box.Close()
 	}
-	go func() { // exits when the process exits, the registration is replaced or the node stops
+	go func() { // exits when the process exits, the registration is replaced or given up, or the node stops
 		r.wait()
 		r.box.Close()
 		k.remove(r)
 	}()
 }
 
-// holder returns the local process that has registered a name, and the connections of its registration.
-func holder(n *node.Node, key etf.Key) (pid gen.PID, connections []uint64, ok bool) {
+// holder returns the local process that has registered a name, and the witnesses of its registration.
+func holder(n *node.Node, key etf.Key) (pid gen.PID, w witnesses, ok bool) {
 	keepersMu.Lock()
 	defer keepersMu.Unlock()
 	k := keepers[n]
@@ -65,7 +65,7 @@ func holder(n *node.Node, key etf.Key) (pid gen.PID, connections []uint64, ok bo
 		return gen.PID{}, nil, false
 	}
 	r := k.registrations[key]
-	return r.pid, r.connections, true
+	return r.pid, r.witnesses, true
 }
 
 func startKeeper(n *node.Node) *keeper {
@@ -137,9 +137,15 @@ func (r *registration) isIntact(connections []uint64) bool {
 func (k *keeper) restore(ctx context.Context, registrations []*registration, connections []uint64) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	v, err := look(ctx, k.node, registrations)
+	v, err := look(ctx, k.node, k.node.Nodes, registrations) // no caller is waiting, so no peer is left out
 	if err != nil {
 		return
+	}
+	for i, r := range registrations {
+		if v.isGivenUp(i, r.pid, r.witnesses) { // only this goroutine changes r.witnesses
+			v.taken[i] = true
+			r.box.Close()
+		}
 	}
 	if err := v.fill(ctx); err != nil {
 		k.node.Logger().Debug("restoring global names failed", "error", err)
@@ -147,6 +153,6 @@ func (k *keeper) restore(ctx context.Context, registrations []*registration, con
 	keepersMu.Lock()
 	defer keepersMu.Unlock()
 	for i, r := range registrations {
-		r.connections, r.settled = connections, v.isSettled(i)
+		r.connections, r.settled, r.witnesses = connections, v.isSettled(i), v.witnesses(i, r.witnesses)
 	}
 }

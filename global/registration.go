@@ -2,7 +2,6 @@ package global
 
 import (
 	"context"
-	"slices"
 
 	"ergo.services/ergo/gen"
 
@@ -21,6 +20,7 @@ type registration struct {
 	// Once the registration has a keeper, keepersMu protects these fields.
 	connections []uint64 // the IDs of the connections when the name was last registered or found
 	settled     bool     // all Erlang nodes knew the name then
+	witnesses   witnesses
 }
 
 func newRegistration(ctx context.Context, n *node.Node, name any, pid gen.PID) (*registration, error) {
@@ -43,7 +43,7 @@ func newRegistration(ctx context.Context, n *node.Node, name any, pid gen.PID) (
 // keeper.
 func (r *registration) begin(ctx context.Context, n *node.Node) error {
 	r.connections = connectionIDs(n)
-	v, err := look(ctx, n, []*registration{r})
+	v, err := look(ctx, n, func() []node.Peer { return candidates(n) }, []*registration{r})
 	if err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (r *registration) begin(ctx context.Context, n *node.Node) error {
 		return gen.ErrTaken
 	}
 	err = v.fill(ctx)
-	r.settled = v.isSettled(0)
+	r.settled, r.witnesses = v.isSettled(0), v.witnesses(0, nil)
 	switch {
 	case v.isKnown(0):
 		return nil
@@ -61,18 +61,15 @@ func (r *registration) begin(ctx context.Context, n *node.Node) error {
 	return err
 }
 
-// isAwaitingRestore reports whether another local process has the name of r, and the members lack it only because all of
-// them have reconnected. If one has stayed connected, that process has lost the name in another way, such as
-// global:unregister_name/1.
+// isAwaitingRestore reports whether another local process has the name of r, and the members lack it only because they have
+// reconnected.
 func isAwaitingRestore(r *registration, v *view) bool {
-	pid, connections, ok := holder(v.node, r.key)
-	if !ok || pid == r.pid {
-		return false
-	}
-	if slices.ContainsFunc(v.members, func(m member) bool { return slices.Contains(connections, m.ConnectionID) }) {
-		return false
-	}
-	state, err := v.node.Runtime().ProcessState(pid) // the keeper may not have noticed an exit yet
+	pid, w, ok := holder(v.node, r.key)
+	return ok && v.isRival(0, pid) && !v.isGivenUp(0, pid, w)
+}
+
+func isAlive(n *node.Node, pid gen.PID) bool {
+	state, err := n.Runtime().ProcessState(pid)
 	return err == nil && state != gen.ProcessStateTerminated && state != gen.ProcessStateZombee
 }
 

@@ -75,8 +75,8 @@ func (p *Presence) call(ctx context.Context, nodes func() []node.Peer, function 
 	outcome := fmt.Errorf("%s: %w", name, ErrNoNodes)
 	err := delegate.Search[bool]{
 		Nodes: nodes,
-		Query: func(ctx context.Context, peer string) (bool, error) {
-			return p.app.hasModule(ctx, peer, gen.Atom(p.module))
+		Query: func(ctx context.Context, peer node.Peer) (bool, error) {
+			return p.app.hasModule(ctx, peer.Name, gen.Atom(p.module))
 		},
 		Use: func(peer node.Peer, has bool, err error) delegate.Verdict {
 			if err == nil && !has {

@@ -67,6 +67,20 @@ func testGlobalNames(t *testing.T, c *harness.Cluster, hidden bool) {
 	harness.Connect(t, g, b)
 	requireFound(b, "reconnected")
 
+	// The node still lists the name after the reconnect, because its server is behind. The server continues once it has
+	// been asked, and drops the name.
+	harness.Eval(t, b, "true", `Server = whereis(global_name_server), Test = self(),
+		spawn(fun() ->
+			erlang:suspend_process(Server),
+			Test ! suspended,
+			gonode_test:wait(fun() -> lists:keymember(system, 1, element(2, process_info(Server, messages))) end)
+		end),
+		receive suspended -> true end`)
+	require.True(t, g.Disconnect(b.Name()))
+	harness.Connect(t, g, b)
+	harness.Eval(t, b, "ok", "global:sync()")
+	requireFound(b, "behind")
+
 	// The Erlang node that has registered the name is killed, but the name stays registered.
 	a.Kill()
 	requireFound(b, "again")

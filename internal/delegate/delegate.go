@@ -40,14 +40,16 @@ type Search[T any] struct {
 	Nodes func() []node.Peer
 
 	// Query runs concurrently for several nodes, and its result may be discarded, so it must not change anything.
-	Query func(ctx context.Context, name string) (T, error)
+	Query func(ctx context.Context, peer node.Peer) (T, error)
 
 	// Use receives the result of each query, in the goroutine that has called Run.
 	Use func(peer node.Peer, response T, err error) Verdict
 
-	// CanSkip reports whether the search may end without a node that doesn't respond. It is called only after another
-	// node has proved suitable. If CanSkip is nil, the search waits for all nodes.
-	CanSkip func(peer node.Peer) bool
+	// CanSkip lets the search end without the nodes that don't respond, once another node has proved suitable.
+	CanSkip bool
+
+	// Skipped, if it isn't nil, is called when the search ends that way.
+	Skipped func()
 }
 
 // Run searches until Use returns Done, or all nodes have responded or been skipped. It fails only if ctx is done first.
@@ -76,7 +78,10 @@ func (s Search[T]) among(ctx context.Context, hidden bool) (found bool, err erro
 		if len(next) == 0 && len(q.pending) == 0 {
 			return found, nil
 		}
-		if found && len(next) == 0 && !time.Now().Before(skipAt) && s.canSkipAll(q.pending) {
+		if s.CanSkip && found && len(next) == 0 && !time.Now().Before(skipAt) {
+			if s.Skipped != nil {
+				s.Skipped()
+			}
 			return true, nil
 		}
 		if len(q.started) == 0 { // the first node is usually the only one that is needed
@@ -97,18 +102,6 @@ func (s Search[T]) among(ctx context.Context, hidden bool) (found bool, err erro
 	}
 }
 
-func (s Search[T]) canSkipAll(silent map[uint64]node.Peer) bool {
-	if s.CanSkip == nil {
-		return false
-	}
-	for _, peer := range silent {
-		if !s.CanSkip(peer) {
-			return false
-		}
-	}
-	return true
-}
-
 // shortened returns d, or less if that would leave too little time before the deadline of ctx.
 func shortened(ctx context.Context, d time.Duration) time.Duration {
 	if deadline, ok := ctx.Deadline(); ok {
@@ -123,7 +116,7 @@ func byPreference(a, b node.Peer) int {
 
 // queries holds the queries of a search, by connection ID.
 type queries[T any] struct {
-	query     func(ctx context.Context, name string) (T, error)
+	query     func(ctx context.Context, peer node.Peer) (T, error)
 	started   map[uint64]bool
 	pending   map[uint64]node.Peer
 	responses chan response[T]
@@ -166,7 +159,7 @@ func (q *queries[T]) start(ctx context.Context, peer node.Peer) {
 	q.started[peer.ConnectionID] = true
 	q.pending[peer.ConnectionID] = peer
 	go func() { // exits when the search is over, at the latest
-		value, err := q.query(ctx, peer.Name)
+		value, err := q.query(ctx, peer)
 		select {
 		case q.responses <- response[T]{peer, value, err}:
 		case <-ctx.Done():

@@ -51,7 +51,8 @@ func TestSearch(t *testing.T) {
 				var used []string
 				err := Search[bool]{
 					Nodes: func() []node.Peer { return connected(tt.nodes, began) },
-					Query: func(ctx context.Context, name string) (bool, error) {
+					Query: func(ctx context.Context, peer node.Peer) (bool, error) {
+						name := peer.Name
 						if strings.Contains(name, "hung") {
 							<-ctx.Done()
 						}
@@ -70,7 +71,7 @@ func TestSearch(t *testing.T) {
 						}
 						return Continue
 					},
-					CanSkip: func(node.Peer) bool { return tt.canSkip },
+					CanSkip: tt.canSkip,
 				}.Run(ctx)
 				require.ErrorIs(t, err, tt.wantErr)
 				require.Equal(t, tt.wantUsed, strings.Join(used, " "))
