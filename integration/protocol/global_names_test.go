@@ -77,8 +77,9 @@ func testGlobalNames(t *testing.T, c *harness.Cluster, hidden bool) {
 		end),
 		receive suspended -> true end`)
 	require.True(t, g.Disconnect(b.Name()))
-	harness.Connect(t, g, b)
+	require.NoError(t, g.Connect(harness.Context(t), b.Name())) // harness.Connect would ask the server too
 	harness.Eval(t, b, "ok", "global:sync()")
+	harness.Greeted(t, g, b)
 	requireFound(b, "behind")
 
 	// The Erlang node that has registered the name is killed, but the name stays registered.
