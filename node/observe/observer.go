@@ -174,7 +174,7 @@ func (t *tools) startApplications(ctx context.Context, _, viewer gen.PID, _ any)
 
 // topic identifies application data that a viewer has subscribed to; see tools.delivery.
 type topic struct {
-	what any
+	what gen.Atom
 	name gen.Atom
 }
 
@@ -190,8 +190,12 @@ func (ts topics) update(message any) bool {
 	if len(cast) != 5 {
 		return false
 	}
+	what, ok := cast[1].(gen.Atom)
+	if !ok {
+		return false
+	}
 	name, _ := cast[2].(gen.Atom)
-	key := topic{what: cast[1], name: name}
+	key := topic{what: what, name: name}
 	for other := range ts {
 		ts[other] = ""
 	}
@@ -244,9 +248,9 @@ func (t *tools) sendChanges(box *node.Mailbox, viewer gen.PID, subscribed topics
 
 // delivery returns the content of an appmon_info delivery message. For app_ctrl, this is the list of applications.
 // Otherwise, it is the named application's process tree, as {Root, [{Pid, Name}], [{Parent, Child}], []}.
-func (t *tools) delivery(what any, name gen.Atom) any {
+func (t *tools) delivery(what, name gen.Atom) any {
 	apps := t.applications()
-	if what == gen.Atom("app_ctrl") {
+	if what == "app_ctrl" {
 		all := etf.List{}
 		for _, a := range apps {
 			all = append(all, etf.Tuple{a.pid, a.name, etf.Tuple{a.name, []rune(a.description), []rune(t.Version)}})

@@ -48,6 +48,20 @@ func TestProcessesEndWithTheirViewer(t *testing.T) {
 	}
 }
 
+func TestApplicationViewerIgnoresSubscriptionOfUnknownForm(t *testing.T) {
+	withViewer(t, func(t *testing.T, target, from *node.Node, viewer *node.Mailbox) {
+		var server gen.PID
+		require.NoError(t, from.RPC(t.Context(), target.Name(), "appmon_info", "start_link2", etf.OK(&server), viewer.PID(), viewer.PID(), 0))
+		for _, kind := range []any{etf.Tuple{1}, etf.List{1}, etf.Map{}, []byte("app"), gen.Atom("app_ctrl")} {
+			cast := etf.Tuple{viewer.PID(), kind, gen.Atom("key"), gen.Atom("true"), etf.List{}}
+			require.NoError(t, viewer.Send(t.Context(), server, etf.Tuple{gen.Atom("$gen_cast"), cast}))
+		}
+		delivery, err := viewer.Receive(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, gen.Atom("app_ctrl"), delivery.Body.(etf.Tuple)[2])
+	})
+}
+
 func TestPagesAreClosedWithTheirViewer(t *testing.T) {
 	withViewer(t, func(t *testing.T, target, from *node.Node, viewer *node.Mailbox) {
 		require.NoError(t, from.RPC(t.Context(), target.Name(), dashboardModule, "capabilities_callback", nil, etf.List{}))
