@@ -242,24 +242,38 @@ func (m *metrics) collectNodes(ch chan<- prometheus.Metric) {
 		if f == nil || n.Name == m.server.node.Name() {
 			continue
 		}
-		node := []string{"node", n.Name}
+		collectFigures(ch, n.Name, f)
+	}
+}
+
+// collectFigures sends the load figures of a node. It omits unknown values, because Prometheus would take a zero for a
+// measurement, or for the reset of a counter.
+func collectFigures(ch chan<- prometheus.Metric, name string, f *health.Figures) {
+	node := []string{"node", name}
+	if f.Memory > 0 {
 		gauge(ch, "node_memory_bytes", "Memory usage as reported by the node.", f.Memory, node...)
-		for part, bytes := range f.Parts {
-			gauge(ch, "node_memory_part_bytes", "Memory of an Erlang node for processes, binaries or ets.", bytes,
-				"node", n.Name, "part", part)
-		}
-		gauge(ch, "node_processes", "Processes of the node.", f.Processes, node...)
-		gauge(ch, "node_run_queue", "Processes of the node that are waiting for a scheduler.", f.Waiting, node...)
+	}
+	for part, bytes := range f.Parts {
+		gauge(ch, "node_memory_part_bytes", "Memory of an Erlang node for processes, binaries or ets.", bytes,
+			"node", name, "part", part)
+	}
+	gauge(ch, "node_processes", "Processes of the node.", f.Processes, node...)
+	gauge(ch, "node_run_queue", "Processes of the node that are waiting for a scheduler.", f.Waiting, node...)
+	if f.IsGo || !f.Sampled.IsZero() {
 		gauge(ch, "node_longest_mailbox_messages", "Messages in the longest mailbox of the node.", f.Mailbox, node...)
-		if f.Blocked != nil {
-			gauge(ch, "node_blocked_processes", "Processes of an Erlang node that have waited for another process or a server "+
-				"for at least 1.5 seconds.", *f.Blocked, node...)
-		}
-		if f.Errors != nil {
-			gauge(ch, "node_logged_errors_per_second", "Errors that an Erlang node has logged in the last 10 seconds, per second.",
-				*f.Errors, node...)
-		}
+	}
+	if f.Blocked != nil {
+		gauge(ch, "node_blocked_processes", "Processes of an Erlang node that have waited for another process or a server "+
+			"for at least 1.5 seconds.", *f.Blocked, node...)
+	}
+	if f.Errors != nil {
+		gauge(ch, "node_logged_errors_per_second", "Errors that an Erlang node has logged in the last 10 seconds, per second.",
+			*f.Errors, node...)
+	}
+	if !f.Started.IsZero() {
 		gauge(ch, "node_start_time_seconds", "Unix time at which the node started.", seconds(f.Started), node...)
+	}
+	if f.CPUTime > 0 {
 		counter(ch, "node_cpu_seconds_total", "CPU time that the node has used.", f.CPUTime.Seconds(), node...)
 	}
 }

@@ -24,7 +24,7 @@ type Figures struct {
 
 	Parts map[string]int64 `json:"memory_parts,omitempty"` // an Erlang node's memory by type: processes, binaries and ets
 
-	CPUTime time.Duration `json:"-"` // total since the node started
+	CPUTime time.Duration `json:"-"` // total since the node started; 0 if unknown
 }
 
 // Figures returns the latest statistics of a node, or nil if there are none.
