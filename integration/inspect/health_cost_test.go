@@ -24,7 +24,7 @@ var (
 	checkLimits   = flag.Bool("limits", false, "fail if gonode open costs a node more than a tenth of a CPU; needs an idle machine")
 )
 
-// TestDashboardCost measures how much CPU time the monitored nodes spend on queries from gonode open.
+// TestDashboardCost measures how much CPU time and memory the monitored nodes spend on queries from gonode open.
 func TestDashboardCost(t *testing.T) {
 	needs.Cost(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
@@ -35,6 +35,7 @@ func TestDashboardCost(t *testing.T) {
 		}
 		idle := cpuTimes(t, nodes, func() { time.Sleep(*openTime / 3) })
 
+		growth := watchPeakMemory(t, nodes[0])
 		var first time.Duration
 		var opened *harness.Program
 		busy := cpuTimes(t, nodes, func() {
@@ -57,9 +58,23 @@ func TestDashboardCost(t *testing.T) {
 		}
 		t.Logf("%d nodes: the page was complete after %v", len(nodes), first.Round(10*time.Millisecond))
 		t.Logf("CPU time in %v: %v on the named node, and %v on another one", *openTime, cost[0], slices.Sorted(slices.Values(cost))[len(cost)/2])
+		t.Logf("the peak memory of the named node was %d MiB above its memory before", growth()>>20)
 		t.Logf("gonode used %d MiB of memory", harness.PeakMemory(t, opened)>>20)
 		opened.Stop(syscall.SIGINT)
 	})
+}
+
+// watchPeakMemory returns a function that reports by how many bytes a node's resident memory has since exceeded its current size.
+func watchPeakMemory(t *testing.T, n *beam.Node) (growth func() int) {
+	t.Helper()
+	peak := func() int {
+		kilobytes, err := strconv.Atoi(n.Eval(t, "gonode_shared:peak()"))
+		require.NoError(t, err)
+		return kilobytes << 10
+	}
+	harness.Eval(t, n, "ok", `file:write_file("/proc/self/clear_refs", "5")`) // resets the peak
+	before := peak()
+	return func() int { return peak() - before }
 }
 
 // startMesh starts nodes that are all connected to each other.

@@ -1,9 +1,12 @@
 %% The queries for the applications, and for their supervisors that have restarted a child.
 %%
-%% Uses:    tools.erl - Name
+%% Input:   Recent - for how many seconds a restart counts as recent
+%% Uses:    tools.erl - Name, Label
 %% Uses:    print.erl - Names, Print
 %% Uses:    queries.erl - RunQueries
-%% Uses:    supervisors.erl - AskIfIdle
+%% Uses:    runin.erl - RunIn
+%% Uses:    readiness.erl - Readiness, IsRestarting
+%% Uses:    supervisors.erl - ReadSupervisor
 %% Defines: IsRunning, Applications, Supervisors
 %% Cost:    One call to the application controller. Supervisors queries up to 300 supervisors.
 
@@ -33,17 +36,55 @@ Applications = fun() ->
       drained => IsRunning(rabbit) andalso IsRabbitDrained()}
 end,
 
-LastRestart = fun
-    (Pid, [Time | _]) -> [#{pid => Pid, ago => erlang:monotonic_time(second) - Time}];
-    (_, []) -> []
+%%% Supervisors. A finding is {restarting, Map} for a supervisor that has restarted a child, or
+%%% {unchecked, Map} for one below which restarts may go unnoticed.
+
+Restarted = fun(Pid, Ago) -> {restarting, #{pid => Pid, ago => Ago}} end,
+Unchecked = fun(Pid, Why) -> {unchecked, #{name => Label(Pid), why => Why}} end,
+
+FindingsOfReply = fun
+    (_, [], _) ->
+        [];
+    (Pid, [Time | _], Children) ->
+        case erlang:monotonic_time(second) - Time of
+            Ago when Ago < Recent, Children =:= too_many ->
+                [Restarted(Pid, Ago), Unchecked(Pid, <<"has too many children">>)];
+            Ago ->
+                [Restarted(Pid, Ago)]
+        end
 end,
 
-%% Visits at most Left supervisors from the top down, and returns those that have restarted a child.
+%% A supervisor doesn't reply while it waits for a child to start.
+FindingsOfSilence = fun(Pid) ->
+    Silent = Unchecked(Pid, <<"is busy">>),
+    case {is_process_alive(Pid), IsRestarting(Pid)} of
+        {false, _} -> [];
+        {true, false} -> [Silent];
+        {true, true} -> [Restarted(Pid, 0), Silent]
+    end
+end,
+
+SupervisorsAmong = fun
+    (too_many) -> [];
+    (Children) -> [Pid || {_, Pid, supervisor, _} <- Children, node(Pid) =:= node()]
+end,
+
+%% Returns the findings about a supervisor, and the supervisors below it.
+Visit = fun(Pid) ->
+    State = Readiness(Pid, 3),
+    case State =:= ready andalso RunIn(Pid, ReadSupervisor, 400) of
+        {ok, {Times, Children}} -> {FindingsOfReply(Pid, Times, Children), SupervisorsAmong(Children)};
+        _ when State =:= no_supervisor -> {[], []};
+        _ when State =:= too_large -> {[Unchecked(Pid, <<"is too large to query">>)], []};
+        _ -> {FindingsOfSilence(Pid), []}
+    end
+end,
+
+%% Visits at most Left supervisors from the top down.
 Walk = fun
     Walk([Supervisor | Rest], Left) when Left > 0 ->
-        {Times, Children} = AskIfIdle(Supervisor, 400),
-        Below = [Pid || {_, Pid, supervisor, _} <- Children, node(Pid) =:= node()],
-        LastRestart(Supervisor, Times) ++ Walk(Rest ++ Below, Left - 1);
+        {Findings, Below} = Visit(Supervisor),
+        Findings ++ Walk(Rest ++ Below, Left - 1);
     Walk(_, _) ->
         []
 end,
@@ -51,5 +92,7 @@ end,
 Supervisors = fun() ->
     Tops = [application_master:get_child(Master)
             || {App, Master} <- maps:get(running, AppInfo), App =/= kernel, is_pid(Master)],
-    #{restarting => Walk([Pid || {Pid, _} <- Tops, is_pid(Pid)], 300)}
+    Findings = Walk([Pid || {Pid, _} <- Tops, is_pid(Pid), node(Pid) =:= node()], 300),
+    #{restarting => proplists:get_all_values(restarting, Findings),
+      unchecked => proplists:get_all_values(unchecked, Findings)}
 end,

@@ -1,6 +1,7 @@
 %% Follows the calls that a process is waiting in.
 %%
 %% Uses:    tools.erl - Name, Label, Frames
+%% Uses:    budget.erl - Budget
 %% Defines: Info, IsProcess, Callees, Chain
 %% Cost:    Chain reads the stacks of up to nine processes, and looks at up to 20 monitors of each.
 
@@ -35,10 +36,25 @@ IsIdleServer = fun(Target) ->
     end
 end,
 
+%% The list of a process's monitors takes about as much memory as they do. They are part of the
+%% process's memory outside the heap, along with its messages, for which this makes an allowance.
+CanListMonitors = fun(Pid) ->
+    case process_info(Pid, [memory, total_heap_size, message_queue_len, message_queue_data]) of
+        [{_, Memory}, {_, Words}, {_, Messages}, {_, Storage}] ->
+            Allowance = Messages * map_get(Storage, #{on_heap => 200, off_heap => 65536}),
+            Memory - Words * erlang:system_info(wordsize) - Allowance < Budget div 2;
+        undefined ->
+            false
+    end
+end,
+
 %% Returns the processes that Pid may be calling, since a caller monitors its callee. Idle servers
 %% are the least likely, so they come last.
 Callees = fun(Pid) ->
-    Monitors = lists:sublist(Info(Pid, monitors, []), 20),
+    Monitors = case CanListMonitors(Pid) of
+        true -> lists:sublist(Info(Pid, monitors, []), 20);
+        false -> []
+    end,
     Targets = [Locate(Target) || {process, Target} <- Monitors, not is_reference(Target)],
     {Idle, Others} = lists:partition(IsIdleServer, lists:filter(IsProcess, Targets)),
     Others ++ Idle

@@ -10,7 +10,13 @@
 // Copying a term out of its process expands shared subterms, so even a small process can hold a term whose copy exhausts
 // the node's memory. The Erlang programs therefore summarize terms inside the process that owns them (trace.erl,
 // runin.erl and restarts.erl). For the same reason, the programs keep no monitors on application processes, and never
-// read those processes' messages or dictionaries.
+// copy those processes' messages or dictionaries.
+//
+// # Memory
+//
+// A query adds at most about 30 MB to a node, or a tenth of the node's memory if that is more. The programs read processes,
+// ports and tables in chunks, and keep only a few words for each. The VM kills a query that needs much more (budget.erl), and
+// its checks are reported as failed.
 //
 // # Intervals
 //
@@ -21,8 +27,11 @@
 //
 // # Limits
 //
-//   - Restarts are only counted after a scan has detected one. Scans cover the first 300 supervisors, except those with
-//     more than 100 children. Examine counts restarts for at most 10 seconds.
+//   - Restarts are only counted after a scan has detected one. Scans cover the first 300 supervisors, and don't look below
+//     those with more than 100 children. Restarts are "not checked" if one of those has restarted a child, or if a supervisor is
+//     busy or has a large heap. Examine counts restarts for at most 10 seconds.
+//   - If both a process and its binaries exceed an eighth of a query's memory budget, the binaries that it shares with others
+//     are counted in full. If a process has too many monitors to list, the process that it is calling isn't found.
 //   - If more than 1,000 processes wait in the same function, only 1,000 are examined. Counts of waiting and blocked
 //     processes are then lower bounds.
 //   - Examine only finds missing nodes that are members of RabbitMQ or of a Mnesia database.

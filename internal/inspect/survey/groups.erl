@@ -1,8 +1,9 @@
 %% Finds groups of waiting processes that have the same stack, and checks whether they keep waiting.
 %%
-%% Input:   Waiting - {Function, Pid} for each process that is waiting
+%% Input:   Waiting - {Function, Pids} for each chunk of waiting processes, the newest chunk first
 %% Input:   Cap - how many processes to examine in each function
 %% Uses:    tools.erl - InfoOfEach, Select, Largest
+%% Uses:    stacks.erl - GroupByStack
 %% Uses:    targets.erl - Spread, Shares
 %% Defines: FindGroups, Recheck
 %% Cost:    FindGroups reads up to Cap stacks for each function. Both read the members' reductions.
@@ -28,18 +29,12 @@ Pick = fun
         lists:reverse(Newest, Spread(Older, Half))
 end,
 
-%% The size comes first, so that groups sort by it.
-NewGroup = fun(Stack, Stacks, Unseen) ->
-    Members = proplists:get_all_values({current_stacktrace, Stack}, Stacks),
-    {length(Members), Stack, Members, Unseen}
-end,
-
+%% The size comes first in a group, so that groups sort by it.
 GroupsInFunction = fun(Function) ->
-    All = proplists:get_all_values(Function, Waiting),
+    All = lists:append(lists:reverse(proplists:get_all_values(Function, Waiting))),
     Unseen = max(0, length(All) - Cap),
-    Stacks = InfoOfEach(Pick(All), current_stacktrace),
-    Distinct = lists:sublist(maps:keys(maps:from_list(Stacks)), 100),
-    [NewGroup(Stack, Stacks, Unseen) || {_, Stack} <- Distinct, not IsIdle(Stack)]
+    [{length(Members), Stack, Members, Unseen}
+     || {Stack, Members} <- GroupByStack(Pick(All)), not IsIdle(Stack)]
 end,
 
 %% Records what the members of a group wait for, and then their reductions.
@@ -54,7 +49,8 @@ end,
 
 %% Observes the 30 largest groups in the given functions.
 FindGroups = fun(Functions) ->
-    lists:map(Observe, Largest(lists:flatmap(GroupsInFunction, Functions), 30))
+    KeepLargest = fun(Function, Groups) -> Largest(GroupsInFunction(Function) ++ Groups, 30) end,
+    lists:map(Observe, lists:foldl(KeepLargest, [], Functions))
 end,
 
 %% Returns the members that have hardly run since Observe. They may have used a few reductions,

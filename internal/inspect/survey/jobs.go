@@ -6,6 +6,9 @@ import (
 	"errors"
 	"time"
 
+	"ergo.services/ergo/gen"
+
+	"gonode/etf"
 	"gonode/internal/inspect/health"
 	"gonode/internal/otp/evaluate"
 	"gonode/node"
@@ -21,6 +24,8 @@ const (
 var (
 	errSilent = errors.New("the node doesn't respond")
 	errRaised = errors.New("the query raised an exception") // leaves out the exception's reason, which may contain secrets
+
+	errOverBudget = errors.New("the query needs too much of the node's memory")
 )
 
 // A job periodically runs an Erlang program on each Erlang node. Jobs don't wait for each other.
@@ -152,5 +157,18 @@ func program(name string) evaluate.Program {
 
 // evaluate runs a program on a node. wait is how long the program deliberately waits, and is added to the timeout.
 func (s *Survey) evaluate(ctx context.Context, name string, wait time.Duration, p evaluate.Program, variables map[string]any, result any) error {
-	return p.Run(ctx, s.Caller(name, wait+queryTime), variables, result)
+	return explainKill(p.Run(ctx, s.Caller(name, wait+queryTime), variables, result))
+}
+
+// explainKill returns errOverBudget if err means that a program was killed, which is how budget.erl stops it. It returns
+// other errors unchanged.
+func explainKill(err error) error {
+	if errors.Is(err, gen.TerminateReasonKill) {
+		return errOverBudget
+	}
+	relayed := etf.Tuple{gen.Atom("signal"), gen.Atom("killed")} // raised by erpc:call on the gateway
+	if e, raised := errors.AsType[*node.Exception](err); raised && etf.Equal(e.Reason, relayed) {
+		return errOverBudget
+	}
+	return err
 }

@@ -2,13 +2,15 @@
 %% process, so that a failure or a hang can't affect the others.
 %%
 %% Uses:    reasons.erl - Shape
+%% Uses:    budget.erl - LimitHeap
 %% Defines: RunQueries
-%% Cost:    One process for each query, which is killed at the timeout.
+%% Cost:    One process for each query, which is killed at the timeout or the memory limit.
 
 %% Queries run one after the other unless one is slow, so that they don't show up as load.
 StartQuery = fun({Query, Function}) ->
     {Pid, Monitor} = spawn_monitor(fun() ->
         put('$initial_call', {gonode, query, 0}),
+        LimitHeap(),
         exit(try {ok, Function()} catch _:Reason -> {error, Reason} end)
     end),
     receive
@@ -23,6 +25,8 @@ AwaitQuery = fun({Query, Pid, Monitor}, Deadline) ->
     receive
         {'DOWN', Monitor, _, _, {ok, Fields}} ->
             Fields;
+        {'DOWN', Monitor, _, _, killed} ->
+            {Query, <<"the query needs too much of the node's memory">>};
         {'DOWN', Monitor, _, _, Reason} ->
             {Query, iolist_to_binary(["the query ended with ", Shape(Reason, 0)])}
     after max(0, Deadline - erlang:monotonic_time(millisecond)) ->

@@ -13,6 +13,14 @@ AddConsumers = fun({Total, Id, Ready, Unacknowledged}) ->
      || {_, Facts, _} <- ets:lookup(queue_metrics, Id), not lists:keymember(readers, 1, Facts)]
 end,
 
+%% Returns the 100 largest rows of a call of ets:select/3.
+LargestSelected = fun
+    LargestSelected('$end_of_table', Found) ->
+        Found;
+    LargestSelected({Rows, Continuation}, Found) ->
+        LargestSelected(ets:select(Continuation), Largest(Rows ++ Found, 100))
+end,
+
 FromStatistics = fun(Least) ->
     case ets:info(queue_coarse_metrics, size) of
         undefined ->
@@ -21,7 +29,10 @@ FromStatistics = fun(Least) ->
             %% The table has the columns Id, Ready, Unacknowledged, Total and Reductions.
             Row = {'$1', '$2', '$3', '$4', '_'},
             Spec = [{Row, [{'>=', '$4', Least}], [{{'$4', '$1', '$2', '$3'}}]}],
-            lists:flatmap(AddConsumers, Largest(ets:select(queue_coarse_metrics, Spec), 100))
+            ets:safe_fixtable(queue_coarse_metrics, true),
+            Longest = LargestSelected(ets:select(queue_coarse_metrics, Spec, 1000), []),
+            ets:safe_fixtable(queue_coarse_metrics, false),
+            lists:flatmap(AddConsumers, Longest)
     end
 end,
 

@@ -6,17 +6,21 @@
 %% Input:   Most - it also returns after this many exits and repeated scans
 %% Uses:    tools.erl - Name
 %% Uses:    reasons.erl - Explain
-%% Uses:    supervisors.erl - AskSupervisor, AskIfIdle
+%% Uses:    runin.erl - StartIn
+%% Uses:    readiness.erl - Readiness
+%% Uses:    supervisors.erl - ReadSupervisor
 %% Result:  A list of health.Restarts.
 %% Cost:    While the program runs, each supervisor has a debug function (sys:install/3). Each
 %%          exit of a child causes one query to its supervisor.
 %%
-%% The process dictionary holds the state:
+%% The program never waits for a particular supervisor, which may be starting a child, or may have
+%% exited. The process dictionary holds the state:
 %%
 %%   Pid                      {Child, IsSupervisor} for each running child, where Child is its name
 %%   {crashes, Child}         {Count, LastCrash}
 %%   {installed, Supervisor}  true if it has the debug function
 %%   {due, Supervisor}        true if a timer for another scan is running
+%%   {asked, Supervisor}      true if it hasn't yet replied to a scan
 %%   {times, Supervisor}      its restart times when a failed start was last seen
 
 erlang:send_after(Limit, self(), enough),
@@ -103,25 +107,38 @@ NoteChild = fun
         []
 end,
 
-%% Returns {RestartTimes, Children}, and installs the debug function once there are children.
-Attach = fun(Supervisor) ->
-    case get({installed, Supervisor}) of
-        true ->
-            %% A supervisor that is restarting a child is busy, so AskIfIdle would skip it.
-            AskSupervisor(Supervisor, 2000);
-        undefined ->
-            {Times, Children} = AskIfIdle(Supervisor, 2000),
-            case Children of
-                [] -> ok;
-                _ -> Install(Supervisor)
-            end,
-            {Times, Children}
+Ask = fun(Supervisor) ->
+    put({asked, Supervisor}, true),
+    StartIn(Supervisor, ReadSupervisor, {children, Supervisor})
+end,
+
+%% A reply that is still to come also covers the exits that have been reported so far. The mailbox
+%% of a supervisor whose child is slow to start may have a few messages from our previous runs.
+Scan = fun(Supervisor) ->
+    case {get({asked, Supervisor}), get({installed, Supervisor})} of
+        {true, _} ->
+            ok;
+        {_, true} ->
+            Ask(Supervisor);
+        _ ->
+            case Readiness(Supervisor, 7) of
+                ready -> Ask(Supervisor);
+                busy -> ScanSoon(Supervisor);
+                _ -> ok
+            end
     end
 end,
 
-Scan = fun Scan(Supervisor) ->
-    {Times, Children} = Attach(Supervisor),
-    [Scan(New) || Child <- Children, New <- NoteChild(Supervisor, Times, Child)]
+%% Handles the reply to a scan, and installs the debug function once there are children.
+NoteChildren = fun
+    (Supervisor, Times, [_ | _] = Children) ->
+        case get({installed, Supervisor}) of
+            true -> ok;
+            undefined -> Install(Supervisor)
+        end,
+        [Scan(New) || Child <- Children, New <- NoteChild(Supervisor, Times, Child)];
+    (_, _, _) ->
+        ok
 end,
 
 Loop = fun
@@ -139,6 +156,10 @@ Loop = fun
                 erase({due, Supervisor}),
                 Scan(Supervisor),
                 Loop(Left - 1);
+            {{children, Supervisor}, {Times, Children}} ->
+                erase({asked, Supervisor}),
+                NoteChildren(Supervisor, Times, Children),
+                Loop(Left);
             _ ->
                 Loop(Left)
         end

@@ -1,7 +1,7 @@
 %% Reads the state of an OTP process inside that process. sys:get_state/1 would copy the state, and
 %% the copy would lose its sharing.
 %%
-%% Defines: RunIn, Nobody
+%% Defines: StartIn, RunIn, Nobody
 %% Cost:    A call sends one system message, and the process then runs the given function.
 
 %% Nobody is a process that has exited, so a message to it is never copied.
@@ -10,16 +10,21 @@ receive
     {'DOWN', NobodyMonitor, _, _, _} -> ok
 end,
 
-%% Calls Read(State) in Pid, and returns {ok, Result} or timeout. The state doesn't change. The
-%% reply to replace_state contains it, and is therefore addressed to Nobody.
-RunIn = fun(Pid, Read, Timeout) ->
+%% Has Pid send {Tag, Read(State)} to the caller. The state doesn't change. The reply to
+%% replace_state contains it, and is therefore addressed to Nobody.
+StartIn = fun(Pid, Read, Tag) ->
     Caller = self(),
-    Ref = make_ref(),
     SendResult = fun(State) ->
-        try Caller ! {Ref, Read(State)} catch _:_ -> ok end,
+        try Caller ! {Tag, Read(State)} catch _:_ -> ok end,
         State
     end,
-    Pid ! {system, {Nobody, Ref}, {replace_state, SendResult}},
+    Pid ! {system, {Nobody, make_ref()}, {replace_state, SendResult}}
+end,
+
+%% Calls Read(State) in Pid, and returns {ok, Result} or timeout.
+RunIn = fun(Pid, Read, Timeout) ->
+    Ref = make_ref(),
+    StartIn(Pid, Read, Ref),
     receive
         {Ref, Result} -> {ok, Result}
     after Timeout ->

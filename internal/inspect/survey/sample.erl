@@ -1,45 +1,38 @@
 %% Finds out whether any processes have messages, are suspended, or wait in an unusual place. On
-%% most nodes, parsing and defining functions costs more than that. So this program defines none,
+%% most nodes, parsing and defining functions costs more than that. So this program defines few,
 %% and evaluates waiting.erl only if there is something to describe.
 %%
 %% Input:   Most - above this many processes, only the registered ones are sampled
 %% Input:   Rest - the program waiting.erl
 %% Input:   Cap - passed on to waiting.erl
 %% Input:   Hold - passed on to waiting.erl
+%% Uses:    budget.erl - LimitHeap, FoldChunks
 %% Uses:    evaluate.erl - Evaluate
 %% Result:  A health.Sample, and whether it is complete.
 %% Cost:    One process_info/2 call for each process. All loops over the processes run in compiled
 %%          code, like InfoOfEach and Select in tools.erl.
 
 put('$initial_call', {gonode, query, 0}),
+LimitHeap(),
 
 IsComplete = erlang:system_info(process_count) =< Most,
 Pids = case IsComplete of
-    true -> lists:delete(self(), processes());
+    true -> processes();
     false -> lists:filter(fun erlang:is_pid/1, lists:map(fun erlang:whereis/1, registered()))
 end,
 
-%% Each element is {[{_, {Module, Function, Arity}}, {_, Messages}, {_, Status}], Pid}.
-All = lists:zip(
-    lists:zipwith(
-        fun erlang:process_info/2,
-        Pids,
-        lists:duplicate(length(Pids), [current_function, message_queue_len, status])
-    ),
-    Pids
-),
+%% The next three match specifications apply to terms of this form:
+%% {[{_, {Module, Function, Arity}}, {_, Messages}, {_, Status}], Pid}
 
-%% {Messages, Pid} for each process that has messages.
-Lengths = ets:match_spec_run(All, ets:match_spec_compile([
+%% Returns {Messages, Pid} for each process that has messages.
+LengthSpec = ets:match_spec_compile([
     {{['_', {'_', '$1'}, '_'], '$2'}, [{'>', '$1', 0}], [{{'$1', '$2'}}]}
-])),
+]),
 
-Suspended = ets:match_spec_run(All, ets:match_spec_compile([
-    {{['_', '_', {'_', suspended}], '$1'}, [], ['$1']}
-])),
+SuspendedSpec = ets:match_spec_compile([{{['_', '_', {'_', suspended}], '$1'}, [], ['$1']}]),
 
-%% {{Module, Function, Arity}, Pid} for each process that is waiting.
-Waiting = ets:match_spec_run(All, ets:match_spec_compile([{
+%% Returns {{Module, Function, Arity}, Pid} for each process that is waiting.
+WaitingSpec = ets:match_spec_compile([{
     {[{'_', {'$1', '$2', '$3'}}, '_', {'_', '$4'}], '$5'},
     [
         %% A process that waits for a disk is in prim_file, and has the status running.
@@ -55,16 +48,34 @@ Waiting = ets:match_spec_run(All, ets:match_spec_compile([{
         {'=/=', '$1', prim_eval}
     ],
     [{{{{'$1', '$2', '$3'}}, '$5'}}]
-}])),
+}]),
 
-%% A function is examined if at least five processes are waiting in it, so that it remains after
-%% removing each function four times. For calls and file operations, one process is enough.
-Functions = maps:keys(maps:from_list(Waiting)),
-Crowded = element(1, lists:unzip(Waiting)) -- lists:append(lists:duplicate(4, Functions)),
-Candidates = lists:usort(Crowded ++ ets:match_spec_run(Functions, ets:match_spec_compile([
-    {{gen, '_', '_'}, [], ['$_']},
-    {{prim_file, '_', '_'}, [], ['$_']}
-]))),
+%% Adds a chunk of processes to the results, which hold little more than a pid for each process.
+ReadChunk = fun(Chunk, {Longest, SuspendedBefore, WaitingBefore}) ->
+    Others = lists:delete(self(), Chunk),
+    Items = lists:duplicate(length(Others), [current_function, message_queue_len, status]),
+    Infos = lists:zip(lists:zipwith(fun erlang:process_info/2, Others, Items), Others),
+    Mailboxes = lists:sort(ets:match_spec_run(Infos, LengthSpec) ++ Longest),
+    Places = ets:match_spec_run(Infos, WaitingSpec),
+    ByFunction = [{Function, proplists:get_all_values(Function, Places)}
+                  || Function <- maps:keys(maps:from_list(Places))],
+    {lists:sublist(lists:reverse(Mailboxes), 10),
+     ets:match_spec_run(Infos, SuspendedSpec) ++ SuspendedBefore,
+     ByFunction ++ WaitingBefore}
+end,
+
+{Lengths, Suspended, Waiting} = FoldChunks(ReadChunk, {[], [], []}, Pids, 1000),
+
+%% A function is examined if at least five processes are waiting in it. For calls and file
+%% operations, one process is enough.
+IsCandidate = fun
+    ({Module, _, _}) when Module =:= gen; Module =:= prim_file ->
+        true;
+    (Function) ->
+        Chunks = proplists:get_all_values(Function, Waiting),
+        lists:sum(lists:map(fun erlang:length/1, Chunks)) >= 5
+end,
+Candidates = lists:filter(IsCandidate, maps:keys(maps:from_list(Waiting))),
 
 case {Lengths, Suspended, Candidates} of
     {[], [], []} ->

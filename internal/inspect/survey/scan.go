@@ -29,7 +29,8 @@ func scanJob() job {
 		},
 		run: func(ctx context.Context, s *Survey, n member) (func(*member), error) {
 			var found scanResult
-			err := s.evaluate(ctx, n.Name, 0, program("scan"), map[string]any{"Long": health.LongQueue}, &found)
+			variables := map[string]any{"Long": health.LongQueue, "Recent": int64(restartQuietTime / time.Second)}
+			err := s.evaluate(ctx, n.Name, 0, program("scan"), variables, &found)
 			return found.store, err
 		},
 	}
@@ -45,10 +46,11 @@ type scanResult struct {
 		PID gen.PID
 		Ago int64 // in seconds
 	}
-	Groups []struct{ Limit, Used, Stat string } // the contents of each cgroup's memory files
-	Quotas []string                             // CPU quotas: "50000 100000", "max 100000" or "-1 100000"
-	Host   string                               // /proc/meminfo
-	Chains []struct {                           // the certificates for TLS distribution
+	Unchecked []struct{ Name, Why string }         // supervisors below which restarts may go unnoticed
+	Groups    []struct{ Limit, Used, Stat string } // the contents of each cgroup's memory files
+	Quotas    []string                             // CPU quotas: "50000 100000", "max 100000" or "-1 100000"
+	Host      string                               // /proc/meminfo
+	Chains    []struct {                           // the certificates for TLS distribution
 		File string
 		DER  []byte // empty if the file contains no certificate or can't be read
 	}
@@ -99,6 +101,12 @@ func (s *scanResult) storeRestarts(n *member) {
 			n.supervisors = append(n.supervisors, supervisor.PID)
 			n.lastRestart = n.Scan.At.Add(-min(ago, time.Since(n.lastRestart)))
 		}
+	}
+	// A busy or large supervisor is normal, so this is no problem, unlike a query that has failed.
+	if len(s.Unchecked) > 0 {
+		first := s.Unchecked[0]
+		reason := "the supervisor " + health.Module(first.Name) + " " + first.Why
+		n.Record(health.Outcome{State: health.Skipped, Reason: reason}, health.QuerySupervisors)
 	}
 	if n.hasNoRestarts() { // clear any earlier failure of restartsJob
 		n.Record(health.Outcome{}, health.QueryRestarts)

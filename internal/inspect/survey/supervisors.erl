@@ -2,8 +2,8 @@
 %% any size, so they are read inside the supervisor.
 %%
 %% Uses:    tools.erl - Select
-%% Uses:    runin.erl - RunIn, Nobody
-%% Defines: AskSupervisor, AskIfIdle
+%% Uses:    runin.erl - Nobody
+%% Defines: ReadSupervisor
 %% Cost:    A call costs the supervisor about as much as supervisor:which_children/1.
 
 NodeStart = erlang:convert_time_unit(erlang:system_info(start_time), native, second),
@@ -35,11 +35,12 @@ ChildSpec = ets:match_spec_compile([
 ListChildren = fun(Module, State) ->
     case element(2, Module:handle_call(which_children, {Nobody, none}, State)) of
         Children when length(Children) =< 100 -> ets:match_spec_run(Children, ChildSpec);
-        _ -> []
+        _ -> too_many
     end
 end,
 
-%% Runs in the supervisor. Elixir's own supervisors keep their state in a struct.
+%% Runs in the supervisor, and returns {RestartTimes, Children}. Children may be too_many. Elixir's
+%% own supervisors keep their state in a struct.
 ReadSupervisor = fun(State) ->
     case get('$initial_call') of
         {Behaviour, _, _} when Behaviour =:= supervisor; Behaviour =:= supervisor2 ->
@@ -50,41 +51,5 @@ ReadSupervisor = fun(State) ->
             {RestartTimes(Fields), ListChildren(Module, State)};
         _ ->
             {[], []}
-    end
-end,
-
-%% Returns {RestartTimes, Children}, or two empty lists if there is no reply in time.
-AskSupervisor = fun(Pid, Timeout) ->
-    case RunIn(Pid, ReadSupervisor, Timeout) of
-        {ok, Found} -> Found;
-        timeout -> {[], []}
-    end
-end,
-
-%% A child that is merely declared as a supervisor might crash on a system message.
-IsInServerLoop = fun
-    ({erlang, hibernate, 3}, _) ->
-        true;
-    (_, Stack) ->
-        Modules = [Module || {Module, Function, _, _} <- Stack, Function =/= call],
-        lists:member(gen_server, Modules) orelse lists:member(supervisor, Modules)
-end,
-
-%% A supervisor with a large heap has too many children, and a busy one would delay the query.
-CanAsk = fun(Pid) ->
-    Items = [total_heap_size, message_queue_len, current_function, current_stacktrace],
-    case process_info(Pid, Items) of
-        [{_, Words}, {_, Messages}, {_, Function}, {_, Stack}] when Words < 200000, Messages < 3 ->
-            IsInServerLoop(Function, Stack);
-        _ ->
-            false
-    end
-end,
-
-%% Like AskSupervisor, but also returns empty lists for a process that shouldn't be queried.
-AskIfIdle = fun(Pid, Timeout) ->
-    case CanAsk(Pid) of
-        true -> AskSupervisor(Pid, Timeout);
-        false -> {[], []}
     end
 end,

@@ -2,36 +2,44 @@
 %% the owner of the most ports.
 %%
 %% Input:   Lines - how many tables and queues to return
-%% Uses:    tools.erl - Name, Label, Place, InfoOfEach, Select, Largest
+%% Uses:    tools.erl - Name, Label, Place, Select, Largest
+%% Uses:    budget.erl - LimitHeap, FlatMapChunks
+%% Uses:    stacks.erl - GroupByStack
 %% Uses:    queues.erl - LongestQueues
 %% Result:  Part of a health.Inside.
 %% Cost:    Reads the size of every table, the owner of every port, and up to 50,000 stacks.
+
+LimitHeap(),
 
 Occurrences = fun(Value, Values) ->
     length(Select(Values, '$1', [{'=:=', '$1', {const, Value}}], true))
 end,
 
-%% Takes {{Item, Value}, _} pairs, and returns {Count, Value} for the most common value. Counting
-%% all values in the interpreter would be slow, so it tries ten evenly spread ones of the sorted
-%% list. Those include any value that makes up a tenth of it.
-MostCommon = fun(Infos) ->
-    Values = lists:sort(Select(Infos, {{'_', '$1'}, '_'}, [], '$1')),
+%% Returns {Count, Value} for the most common value. Counting all values in the interpreter would
+%% be slow, so it tries ten evenly spread ones of the sorted list. Those include any value that
+%% makes up a tenth of it.
+MostCommon = fun(Unsorted) ->
+    Values = lists:sort(Unsorted),
     Candidates = [lists:nth(1 + I * length(Values) div 10, Values) || I <- lists:seq(0, 9)],
     lists:max([{Occurrences(Value, Values), Value} || Value <- Candidates])
 end,
 
-PortOwner = fun() ->
-    Ports = erlang:ports(),
+OwnersOf = fun(Ports) ->
     Items = lists:duplicate(length(Ports), connected),
-    Owners = lists:zip(lists:zipwith(fun erlang:port_info/2, Ports, Items), Ports),
-    {Count, Owner} = MostCommon(Owners),
+    Select(lists:zipwith(fun erlang:port_info/2, Ports, Items), {'_', '$1'}, [], '$1')
+end,
+
+PortOwner = fun() ->
+    {Count, Owner} = MostCommon(FlatMapChunks(OwnersOf, erlang:ports())),
     #{name => Label(Owner), count => Count}
 end,
 
+Newest = fun(Pids, Count) -> lists:reverse(lists:nthtail(max(0, length(Pids) - Count), Pids)) end,
+
 CommonPlace = fun() ->
-    Newest = lists:sublist(lists:reverse(processes()), 50000),
-    {Count, Stack} = MostCommon(InfoOfEach(Newest, current_stacktrace)),
-    #{name => Place(Stack), count => Count}
+    Groups = GroupByStack(Newest(processes(), 50000)),
+    {Count, Common} = lists:max([{length(Members), Stack} || {Stack, Members} <- Groups]),
+    #{name => Place(Common), count => Count}
 end,
 
 %% ets:info/2 returns undefined for a table that has just been deleted.
@@ -46,10 +54,13 @@ DescribeTable = fun({Words, Table}) ->
     end
 end,
 
+LargestTables = fun(Tables) ->
+    Sizes = [{ets:info(Table, memory), Table} || Table <- Tables],
+    Largest(Select(Sizes, {'$1', '_'}, [{is_integer, '$1'}], '$_'), Lines)
+end,
+
 Tables = fun() ->
-    Sizes = [{ets:info(Table, memory), Table} || Table <- ets:all()],
-    Existing = Select(Sizes, {'$1', '_'}, [{is_integer, '$1'}], '$_'),
-    lists:flatmap(DescribeTable, Largest(Existing, Lines))
+    lists:flatmap(DescribeTable, Largest(FlatMapChunks(LargestTables, ets:all()), Lines))
 end,
 
 #{port_owner => PortOwner(),

@@ -3,73 +3,120 @@
 %% Input:   Order - <<"reductions">>, <<"messages">> or <<"memory">>
 %% Input:   Lines - how many processes to return
 %% Input:   Wait - how long to count reductions, in milliseconds; 0 for not at all
-%% Uses:    tools.erl - OwnFrames, InfoOfEach, Largest
+%% Uses:    tools.erl - OwnFrames, InfoOfEach, Select, Largest
+%% Uses:    budget.erl - Budget, LimitHeap, FoldChunks
 %% Result:  A contract.Top.
 %% Cost:    Up to three process_info/2 calls for each process. The order by memory costs the most,
-%%          because it reads each process's list of binaries, in an interpreted loop.
+%%          because it reads each process's list of binaries, in an interpreted loop. While
+%%          reductions are counted, a private ETS table has a row for each process.
 
-OtherProcesses = fun() -> lists:delete(self(), processes()) end,
+LimitHeap(),
+
+%% Some rows will be dropped, because their processes are our own or have exited.
+Wanted = Lines + 10,
+
+%% Calls Keys for chunks of all other processes, and returns the largest of its {Value, Pid} pairs.
+LargestKeys = fun(Keys) ->
+    Step = fun(Pids, Found) -> Largest(Keys(lists:delete(self(), Pids)) ++ Found, Wanted) end,
+    FoldChunks(Step, [], processes(), max(1000, Wanted))
+end,
+
+%% Returns {Value, Pid} for each process that is still alive.
+ValueOfEach = fun(Pids, Item) ->
+    Select(InfoOfEach(Pids, Item), {{'_', '$1'}, '$2'}, [], {{'$1', '$2'}})
+end,
 
 %%% Reductions
 
-%% Returns a map from each pid to the result of process_info(Pid, reductions).
-ReadReductions = fun() ->
-    {Infos, Pids} = lists:unzip(InfoOfEach(OtherProcesses(), reductions)),
-    maps:from_list(lists:zip(Pids, Infos))
+%% The counts at the start are kept in a table, because garbage collections would copy them on the heap.
+Before = ets:new(gonode_top, [private, {keypos, 2}]),
+
+CountReductions = fun
+    (0) ->
+        ok;
+    (_) ->
+        Insert = fun(Pids, _) -> ets:insert(Before, ValueOfEach(Pids, reductions)) end,
+        FoldChunks(Insert, true, processes(), 1000),
+        timer:sleep(Wait)
 end,
 
-{Before, After} = case Wait of
-    0 ->
-        {#{}, #{}};
-    _ ->
-        AtStart = ReadReductions(),
-        timer:sleep(Wait),
-        {AtStart, ReadReductions()}
-end,
+%% Applies to {{Reductions, Pid}, RowsInBefore}. A new process has no row.
+WorkSpec = ets:match_spec_compile([
+    {{{'$1', '$2'}, [{'$3', '_'}]}, [], [{{{'-', '$1', '$3'}, '$2'}}]},
+    {{'$1', []}, [], ['$1']}
+]),
 
-WorkDone = fun(Pid) ->
-    case {maps:get(Pid, After, undefined), maps:get(Pid, Before, undefined)} of
-        {{_, Now}, {_, Then}} -> Now - Then;
-        {{_, Now}, _} -> Now;
-        _ -> 0
-    end
+%% Returns {Reductions, Pid} with the reductions since the sample began.
+WorkOfEach = fun
+    (Pids) when Wait =:= 0 ->
+        [{0, Pid} || Pid <- Pids];
+    (Pids) ->
+        Now = ValueOfEach(Pids, reductions),
+        {_, Alive} = lists:unzip(Now),
+        Then = lists:zipwith(fun ets:lookup/2, lists:duplicate(length(Alive), Before), Alive),
+        ets:match_spec_run(lists:zip(Now, Then), WorkSpec)
 end,
 
 %%% Memory
 
 %% The memory of a process doesn't include large binaries, which several processes may share. This
 %% divides the size of each binary by its number of references, and returns the sum.
-ShareOfBinaries = fun(Binaries) ->
-    {_, Sizes, References} = lists:unzip3(Binaries),
-    Ones = lists:duplicate(length(References), 1),
-    Divisors = lists:zipwith(fun erlang:max/2, References, Ones),
-    lists:sum(lists:zipwith(fun erlang:'div'/2, Sizes, Divisors))
+ShareSpec = ets:match_spec_compile([
+    {{'_', '$1', 0}, [], ['$1']},
+    {{'_', '$1', '$2'}, [], [{'div', '$1', '$2'}]}
+]),
+ShareOfBinaries = fun(Pid) ->
+    case process_info(Pid, binary) of
+        {_, Binaries} -> lists:sum(ets:match_spec_run(Binaries, ShareSpec));
+        undefined -> 0
+    end
 end,
 
-MemoryKey = fun(Pid) ->
-    case process_info(Pid, [memory, binary]) of
-        [{_, Memory}, {_, []}] -> [{Memory, Pid}];
-        [{_, Memory}, {_, Binaries}] -> [{Memory + ShareOfBinaries(Binaries), Pid}];
-        undefined -> []
+%% The garbage collector keeps the total size of a process's binaries, including the shared ones.
+SizeOfBinaries = fun(Pid) ->
+    case process_info(Pid, garbage_collection_info) of
+        {_, Info} ->
+            Young = proplists:get_value(bin_vheap_size, Info, 0),
+            Old = proplists:get_value(bin_old_vheap_size, Info, 0),
+            (Young + Old) * erlang:system_info(wordsize);
+        undefined ->
+            0
+    end
+end,
+
+%% The list of a process's binaries is smaller than the process, and smaller than the binaries. If
+%% both are large, the list may not fit into the budget.
+Listable = Budget div 8,
+BinariesOf = fun
+    (Pid, Memory) when Memory =< Listable ->
+        ShareOfBinaries(Pid);
+    (Pid, _) ->
+        case SizeOfBinaries(Pid) of
+            Size when Size =< Listable -> ShareOfBinaries(Pid);
+            Size -> Size
+        end
+end,
+
+%% Most processes have no binaries, and a call of BinariesOf would take longer than finding that out.
+MemoryKey = fun({Memory, Pid}) ->
+    case Memory =< Listable andalso process_info(Pid, binary) of
+        {_, []} -> {Memory, Pid};
+        _ -> {Memory + BinariesOf(Pid, Memory), Pid}
     end
 end,
 
 %%% Rows
 
-%% Some rows will be dropped, because their processes are our own or have exited.
-Wanted = Lines + 10,
-
-%% Returns {Value, Pid} for the processes that may be listed.
 SortKeys = fun
-    (<<"reductions">>) ->
-        Busy = maps:to_list(After) -- maps:to_list(Before),
-        Filler = lists:sublist(maps:to_list(After), Wanted),
-        lists:usort([{WorkDone(Pid), Pid} || {Pid, _} <- Busy ++ Filler]);
-    (<<"messages">>) ->
-        Infos = InfoOfEach(OtherProcesses(), message_queue_len),
-        [{Messages, Pid} || {{_, Messages}, Pid} <- Infos];
-    (<<"memory">>) ->
-        lists:flatmap(MemoryKey, OtherProcesses())
+    (Pids) when Order =:= <<"reductions">> -> WorkOfEach(Pids);
+    (Pids) when Order =:= <<"messages">> -> ValueOfEach(Pids, message_queue_len);
+    (Pids) when Order =:= <<"memory">> -> lists:map(MemoryKey, ValueOfEach(Pids, memory))
+end,
+
+%% Returns {Reductions, Pid} for the processes that may be listed, in their order.
+Rank = fun
+    (<<"reductions">>) -> LargestKeys(SortKeys);
+    (_) -> WorkOfEach([Pid || {_, Pid} <- LargestKeys(SortKeys)])
 end,
 
 SpawnedWith = fun(Pid) ->
@@ -118,32 +165,35 @@ FormatName = fun
     (Registered) -> Format("~tp", [Registered])
 end,
 
-DescribeProcess = fun(Pid, Initial) ->
-    Items = [registered_name, current_function, memory, binary, message_queue_len],
+DescribeProcess = fun(Pid, Initial, Work) ->
+    Items = [registered_name, current_function, memory, message_queue_len],
     case process_info(Pid, Items) of
-        [{_, Registered}, {_, Current}, {_, Memory}, {_, Binaries}, {_, Messages}] ->
+        [{_, Registered}, {_, Current}, {_, Memory}, {_, Messages}] ->
             [#{pid => Format("~p", [Pid]),
                name => FormatName(Registered),
                initial => FormatFunction(Initial),
                current => FormatFunction(Current),
-               reductions => WorkDone(Pid),
+               reductions => Work,
                memory => Memory,
-               binary => ShareOfBinaries(Binaries),
+               binary => BinariesOf(Pid, Memory),
                messages => Messages}];
         undefined ->
             []
     end
 end,
 
-Row = fun({_, Pid}) ->
+Row = fun({Work, Pid}) ->
     case InitialCall(Pid) of
         {gonode, query, 0} -> [];
-        Initial -> DescribeProcess(Pid, Initial)
+        Initial -> DescribeProcess(Pid, Initial, Work)
     end
 end,
 
 Main = fun() ->
-    Rows = lists:flatmap(Row, Largest(SortKeys(Order), Wanted)),
+    CountReductions(Wait),
+    Ranked = Rank(Order),
+    ets:delete(Before),
+    Rows = lists:flatmap(Row, Ranked),
     {{input, In}, {output, Out}} = statistics(io),
     {Uptime, _} = statistics(wall_clock),
     #{release => list_to_binary(erlang:system_info(otp_release)),

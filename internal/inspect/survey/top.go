@@ -36,7 +36,7 @@ func (s Sample) Take(ctx context.Context, call evaluate.Call, result any) error 
 	if errors.Is(err, node.ErrUndef) {
 		return call(ctx, contract.Module, contract.TopFunc, result, s.Order, s.Lines, wait)
 	}
-	return err
+	return explainKill(err)
 }
 
 // topRequest is a pending or finished query made by Survey.Inside. Concurrent callers share its result.
@@ -108,7 +108,7 @@ func (s *Survey) queryInside(ctx context.Context, name string, isErlang bool) (f
 	call := s.Caller(name, queryTime)
 	if isErlang {
 		if err := program("tables").Run(ctx, call, map[string]any{"Lines": topLines}, &found); err != nil {
-			return found, fmt.Errorf("read the tables: %w", err)
+			return found, fmt.Errorf("read the tables: %w", explainKill(err))
 		}
 	}
 	if found.Largest, err = top(ctx, call, Sample{"memory", topLines, 0}); err != nil {

@@ -3,11 +3,13 @@
 %%
 %% Input:   Sampled - the processes that were sampled
 %% Input:   IsComplete - whether those were all processes
-%% Input:   Lengths - {Messages, Pid} for each process that has messages
+%% Input:   Lengths - {Messages, Pid} for the ten longest mailboxes, the longest first
 %% Input:   Suspended - the suspended processes
 %% Input:   Candidates - the functions in which to look for groups
 %% Input:   Hold - how long a process must keep waiting, in milliseconds
-%% Uses:    tools.erl - Name, Label, Frames, OwnFrames, Place, InfoOfEach, Select, Largest
+%% Uses:    tools.erl - Name, Label, Frames, OwnFrames, Place, InfoOfEach, Select
+%% Uses:    budget.erl - FlatMapChunks
+%% Uses:    stacks.erl - GroupByStack
 %% Uses:    calls.erl - IsProcess, Chain
 %% Uses:    groups.erl - FindGroups, Recheck
 %% Result:  A health.Sample, and whether it is complete.
@@ -23,11 +25,11 @@ end,
 
 IsQueue = fun(#{count := Count, target := Target}) -> Count > 1 andalso IsProcess(Target) end,
 
-%% Returns the stacks of the processes that have started since the sample, which show whether new
+%% Groups the processes that have started since the sample by their stacks, which show whether new
 %% callers are joining a queue.
 NewStacks = fun(Parts) ->
     case IsComplete andalso lists:any(IsQueue, Parts) of
-        true -> InfoOfEach(lists:sublist(processes() -- Sampled, 1000), current_stacktrace);
+        true -> GroupByStack(lists:sublist(processes() -- Sampled, 1000));
         false -> []
     end
 end,
@@ -52,7 +54,7 @@ LabelOfFirst = fun
 end,
 
 DescribePart = fun(#{stack := Stack, stayed := Stayed, share := Share} = Part, New) ->
-    Joined = proplists:get_all_values({current_stacktrace, Stack}, New),
+    Joined = proplists:get_value(Stack, New, []),
     Description = #{
         count => round(Share * map_get(count, Part)),
         stayed => round(Share * length(Stayed)),
@@ -88,9 +90,10 @@ NodesToProbe = fun() ->
     nodes(visible) ++ (nodes(hidden) -- Drained)
 end,
 
+StillSuspended = fun(Pids) -> Select(InfoOfEach(Pids, status), {{'_', suspended}, '$1'}, [], '$1') end,
+
 BlockedLinks = fun() ->
-    StillSuspended = Select(InfoOfEach(Suspended, status), {{'_', suspended}, '$1'}, [], '$1'),
-    case length(StillSuspended) of
+    case length(FlatMapChunks(StillSuspended, Suspended)) of
         0 ->
             [];
         Senders ->
@@ -108,7 +111,7 @@ Pause = fun
 end,
 
 Main = fun() ->
-    Mailboxes = lists:map(DescribeMailbox, Largest(Lengths, 10)),
+    Mailboxes = lists:map(DescribeMailbox, Lengths),
     Groups = FindGroups(Candidates),
     Pause(Groups, Suspended),
     Parts = lists:flatmap(Recheck, Groups),

@@ -1,0 +1,101 @@
+package inspect
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gonode/integration/harness"
+	"gonode/integration/needs"
+	"gonode/internal/inspect/health"
+	"gonode/internal/inspect/survey"
+)
+
+func TestQueriesStayWithinMemoryBudget(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		shop := c.Beam("shop")
+		harness.Eval(t, shop, "ok", "gonode_inspected:fill()")
+		growth := watchPeakMemory(t, shop)
+
+		s := survey.New(survey.Config{Node: c.GoNode("inspector", harness.Quietly), Seed: shop.Name(), NoTrace: true})
+		s.Examine(t.Context())
+		found, _, _ := s.Cluster()
+		_, notChecked := health.Checked(found)
+		require.NotContains(t, notChecked, "memory")
+
+		var inside health.Inside
+		harness.Eventually(t, "the processes are listed", func() bool {
+			inside, _ = s.Inside(t.Context(), shop.Name()) // may time out on a busy machine
+			return !inside.At.IsZero()
+		})
+		require.Equal(t, "buffer", inside.Largest[0].Name)
+		require.InEpsilon(t, 50e6, inside.Largest[0].Binaries, 0.1)
+		require.Greater(t, inside.CommonPlace.Count, int64(49000))
+		t.Logf("the peak memory has grown by %d MiB", growth()>>20)
+		require.Less(t, growth(), 35<<20)
+	})
+}
+
+// Any message would restart the server's timeout.
+func TestServerInPlaceOfSupervisorGetsNoMessage(t *testing.T) {
+	needs.Long(t)
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		shop := c.Beam("shop")
+		harness.Eval(t, shop, "ok", "gonode_inspected:run({gonode_inspected, server, [sweeper]})")
+		harness.Eval(t, shop, "1", `Tracer = spawn(timer, sleep, [infinity]), register(tracer, Tracer),
+			erlang:trace(whereis(sweeper), true, ['receive', {tracer, Tracer}])`)
+		_, notChecked := health.Checked(examine(c, "shop"))
+		require.NotContains(t, notChecked, "restarts")
+		harness.Eval(t, shop, "{message_queue_len,0}", "process_info(whereis(tracer), message_queue_len)")
+	})
+}
+
+func TestSupervisorThatIsSlowOnceIsUncheckedButNoProblem(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		shop := c.Beam("shop")
+		harness.Eval(t, shop, "ok", `logger:set_primary_config(level, none),
+			gonode_crashes:run(#{}, [#{id => repo, start => {gonode_inspected, blocks_on_restart, []}}])`)
+		harness.EvalWithin(t, shop, "true", "is_pid(whereis(starting))")
+		found := examine(c, "shop")
+		_, notChecked := health.Checked(found)
+		require.Regexp(t, `restarts on shop \(the supervisor .* is busy\)`, notChecked)
+		require.Empty(t, report(health.Find(found)))
+	})
+}
+
+// Each attempt takes longer than a scan waits for a supervisor.
+func TestSlowStartFailuresAreCounted(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		harness.Eval(t, c.Beam("shop"), "ok", `gonode_crashes:run(#{intensity => 1000, period => 5},
+			[#{id => repo, start => {gonode_crashes, fails_again, [2200]}}])`)
+		requireFinding(c, "shop", "repo on shop has restarted ")
+	})
+}
+
+// The pool's supervisor exits while the exits of its workers are still being counted.
+func TestPoolThatCrashesTogetherIsCounted(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		harness.Eval(t, c.Beam("shop"), "ok", `logger:set_primary_config(level, none),
+			gonode_crashes:run(#{intensity => 20, period => 10},
+				[#{id => N, start => {gonode_inspected, sibling, []}} || N <- lists:seq(1, 30)])`)
+		require.Equal(t, "The last exit reason was closed.", requireFinding(c, "shop", "gonode_inspected on shop has restarted ").Why)
+	})
+}
+
+func TestRestartsOfTooManyChildrenAreUnchecked(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		harness.Eval(t, c.Beam("shop"), "ok", `logger:set_primary_config(level, none),
+			gonode_crashes:run(#{intensity => 1000, period => 5}, [#{id => 0, start => {gonode_inspected, sibling, []}} |
+				[#{id => N, start => {gonode_crashes, crasher, [infinity, never]}} || N <- lists:seq(1, 100)]])`)
+		harness.Eventually(t, "restarts aren't checked", func() bool {
+			_, notChecked := health.Checked(examine(c, "shop"))
+			return strings.Contains(notChecked, "has too many children")
+		})
+	})
+}
