@@ -40,7 +40,7 @@ type State int
 // are also reported as problems.
 const (
 	Done    State = iota
-	Skipped       // the node can't provide the data, or the user has turned the query off
+	Skipped       // the node can't provide the data at present, or the user has turned the query off
 	Pending       // the query hasn't run yet
 	Partial
 	Failed

@@ -25,8 +25,8 @@ Pick = fun
         lists:reverse(All);
     (All) ->
         Half = Cap div 2,
-        {Older, Newest} = lists:split(length(All) - Half, All),
-        lists:reverse(Newest, Spread(Older, Half))
+        Older = length(All) - Half,
+        lists:reverse(lists:nthtail(Older, All), Spread(All, Older, Half))
 end,
 
 %% The size comes first in a group, so that groups sort by it.

@@ -54,16 +54,16 @@ FirstCommon = fun(Targets, Common) ->
     end
 end,
 
-%% Returns Count evenly spread elements of a list.
-Spread = fun(List, Count) ->
+%% Returns Count evenly spread elements from the first Length of a list.
+Spread = fun(List, Length, Count) ->
     Tuple = list_to_tuple(List),
-    [element(1 + I * tuple_size(Tuple) div Count, Tuple) || I <- lists:seq(0, Count - 1)]
+    [element(1 + I * Length div Count, Tuple) || I <- lists:seq(0, Count - 1)]
 end,
 
 %% Samples up to 16 members of a group, and returns each target with its fraction of the sample.
 Shares = fun(Module, Members) ->
     Size = min(16, length(Members)),
-    Possible = [PossibleTargets(Module, Pid) || Pid <- Spread(Members, Size)],
+    Possible = [PossibleTargets(Module, Pid) || Pid <- Spread(Members, length(Members), Size)],
     Common = CommonTargets(Possible),
     Chosen = [FirstCommon(Targets, Common) || Targets <- Possible],
     [{Target, length([Same || Same <- Chosen, Same =:= Target]) / Size}
