@@ -86,7 +86,7 @@ func (r rex) run(c *peers.Conn, from gen.PID, trace *process.Trace, request any,
 	call.Peer = c.Name
 	j.Run(c, func(ctx context.Context) {
 		r.kernel.cfg.Run(process.WithTrace(ctx, trace), call, func(o Outcome) {
-			j.Release() // first, because the caller may call again as soon as it has the reply
+			j.FreePlace() // first, because the caller may call again as soon as it has the reply
 			reply(o.RPC())
 		})
 	})

@@ -26,8 +26,8 @@ type Job struct {
 	isRPC   bool // see Jobs.New
 	awaited bool // Drain waits for the Job
 
-	ended    sync.Once
-	canceled sync.Once
+	ended sync.Once
+	freed sync.Once
 
 	function atomic.Pointer[string]    // see SetFunction
 	receive  atomic.Pointer[func(any)] // see OnMessage
@@ -168,8 +168,13 @@ func (j *Job) end(reason error, send func(*peers.Conn, *dist.Signal) error) {
 
 // Release cancels the function's context, and frees the Job's place among MaxJobs. Drain still waits for the Job to end.
 func (j *Job) Release() {
-	j.canceled.Do(func() {
-		j.cancel()
+	j.cancel()
+	j.FreePlace()
+}
+
+// FreePlace is like Release, but doesn't cancel the context, which encoding the function's result may still need.
+func (j *Job) FreePlace() {
+	j.freed.Do(func() {
 		j.table.Jobs.mu.Lock()
 		defer j.table.Jobs.mu.Unlock()
 		j.table.Jobs.running--
