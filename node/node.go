@@ -227,7 +227,8 @@ func (n *Node) startProcesses(context.Context) (err error) {
 	n.services = n.newServices()
 	host := ergo.Host{
 		Cookie: n.cfg.Cookie, MaxFrame: n.cfg.MaxFrame, Events: &n.hub, Connect: n.connect, Shutdown: n.Shutdown, Done: n.done,
-		Awaited: []any{serve.WorkerFunc(), (*Node).runExported, hook.run},
+		// Function.Call is listed because a middleware may run the function in another goroutine.
+		Awaited: []any{serve.WorkerFunc(), (*Node).runExported, (*process.Function).Call, hook.run},
 	}
 	if err := n.ergo.Attach(n.processes, n.peers, host); err != nil {
 		return fmt.Errorf("connect the Ergo runtime: %w", err)
@@ -318,8 +319,10 @@ func (n *Node) stop(ctx context.Context) error {
 	}
 	n.drainWithin(ctx)
 	n.kernel.Flush(ctx)
-	n.awaitDials(ctx)
 	n.refuseNewWork()
+	var dials sync.WaitGroup
+	dialCtx := ctx
+	dials.Go(func() { n.finishDials(dialCtx) }) // in the background, so that it takes no time from Terminate
 
 	n.processes.Jobs.Stop(ctx)
 	n.ergo.StopActors(ctx)
@@ -331,6 +334,7 @@ func (n *Node) stop(ctx context.Context) error {
 			defer cancel()
 		}
 	}
+	dials.Wait()
 	n.ergo.Shutdown(ctx, n.peers.Abort)
 	n.services.Close()
 
@@ -346,8 +350,9 @@ func (n *Node) stop(ctx context.Context) error {
 // write its queue; see dist.Conn.Close.
 const dialTime = 3 * time.Second
 
-// awaitDials waits for the connections that queued messages need, using at most half of the time until ctx's deadline.
-func (n *Node) awaitDials(ctx context.Context) {
+// finishDials waits for the connections that queued messages need, using at most half of the time until ctx's deadline.
+// It then cancels the remaining dials.
+func (n *Node) finishDials(ctx context.Context) {
 	limit := dialTime
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = min(limit, time.Until(deadline)/2)
@@ -355,6 +360,7 @@ func (n *Node) awaitDials(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	n.peers.AwaitDials(ctx)
+	n.peers.Stop()
 }
 
 // flushConnections lets large messages leave, using at most three quarters of the time until ctx's deadline.
@@ -372,7 +378,7 @@ func (n *Node) flushConnections(ctx context.Context) {
 // refuseNewWork keeps the node from starting processes and making connections.
 func (n *Node) refuseNewWork() {
 	n.ergo.Seal()
-	n.peers.Stop()
+	n.peers.Seal()
 	if n.stopEngine != nil {
 		n.stopEngine()
 	}

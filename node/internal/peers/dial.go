@@ -34,6 +34,7 @@ type attempt struct {
 // ErrStopping, ctx.Err(), or the error from Config.Dial.
 func (ps *Peers) Connect(ctx context.Context, name gen.Atom, claim bool) (*Conn, error) {
 	var a *attempt
+	var sealed <-chan struct{} // nil if the peer is up
 	ps.update(name, func(p *Peer) {
 		switch {
 		case p.up():
@@ -44,6 +45,7 @@ func (ps *Peers) Connect(ctx context.Context, name gen.Atom, claim bool) (*Conn,
 		case !ps.stopping:
 			a = ps.attempt(p)
 			a.claimed = a.claimed || claim
+			sealed = ps.sealed
 		}
 	})
 	if a == nil {
@@ -52,6 +54,8 @@ func (ps *Peers) Connect(ctx context.Context, name gen.Atom, claim bool) (*Conn,
 	select {
 	case <-a.done:
 		return a.conn, a.err
+	case <-sealed:
+		return nil, ErrStopping
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -145,7 +149,7 @@ func (a *attempt) peerDials(err error) bool {
 func (ps *Peers) giveUp(name gen.Atom, a *attempt, err error) {
 	var unreachable *Conn
 	ps.update(name, func(p *Peer) {
-		if ps.stopping {
+		if ps.stopping && a.ctx.Err() != nil {
 			err = ErrStopping
 		}
 		if p.dial == a && !p.up() { // otherwise, Peers.run ends the attempt

@@ -85,6 +85,8 @@ type Peers struct {
 	tasks  sync.WaitGroup // the accept loop, handshakes, attempts and connections
 	self   *Conn
 
+	sealed chan struct{} // closed when stopping is set
+
 	failures failureLog
 
 	mu        sync.Mutex
@@ -104,7 +106,7 @@ func New(cfg Config) *Peers {
 	cfg.Conn.SendLimit = cmp.Or(cfg.Conn.SendLimit, 1<<20)
 	ps := &Peers{
 		cfg: cfg, all: make(map[gen.Atom]*Peer), totals: Totals{Downs: make(map[gen.Atom]uint64)},
-		in: noResults(), out: noResults(), drops: make(map[gen.Atom]*dropCount),
+		in: noResults(), out: noResults(), drops: make(map[gen.Atom]*dropCount), sealed: make(chan struct{}),
 	}
 	ps.ctx, ps.cancel = context.WithCancel(context.Background())
 	ps.self = ps.newConn(&Peer{Name: cfg.Self.Name, peers: ps})
@@ -215,7 +217,8 @@ func (ps *Peers) Add(nc net.Conn, r dist.Result, inbound bool) error {
 // tryAdd implements Add. If the peer still has another connection, tryAdd returns that one instead of adding wire.
 func (ps *Peers) tryAdd(nc net.Conn, wire *dist.Conn, inbound bool) (old *Conn, err error) {
 	ps.update(wire.Peer().Name, func(p *Peer) {
-		if ps.stopping {
+		isDialing := p.dial != nil && p.dial.ctx.Err() == nil // see Seal
+		if ps.stopping && !isDialing {
 			err = ErrStopping
 			return
 		}
@@ -287,11 +290,32 @@ func (ps *Peers) logChange(c *Conn, message string, details ...any) {
 
 // Stop cancels all attempts to connect, and rejects new attempts and inbound connections. Existing connections remain
 // open.
-func (ps *Peers) Stop() {
+func (ps *Peers) Stop() { ps.stop(func(*Peer) bool { return false }) }
+
+// Seal is like Stop, but the attempts that have messages or exit signals queued continue until Stop. Connect, calls and
+// monitors fail instead of waiting for them, so that their processes can exit.
+func (ps *Peers) Seal() {
+	var kept []*Conn
+	ps.stop(func(p *Peer) bool {
+		if p.next == nil || !p.next.holdsMessages() {
+			return false
+		}
+		kept = append(kept, p.next)
+		return true
+	})
+	for _, c := range kept {
+		c.Ours.end(gen.ErrNoConnection)
+	}
+}
+
+func (ps *Peers) stop(keepsDialing func(*Peer) bool) {
 	ps.mu.Lock()
+	if !ps.stopping {
+		close(ps.sealed)
+	}
 	ps.stopping = true
 	for _, p := range ps.all {
-		if p.dial != nil {
+		if p.dial != nil && !keepsDialing(p) {
 			p.dial.cancel()
 		}
 	}
