@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,6 +40,9 @@ func TestCastThatCallsItsServiceDoesNotHang(t *testing.T) {
 			}
 			return call(ctx, n)
 		}, gen.ErrNotAllowed},
+		{"after a cast to itself without its context", 100, func(ctx context.Context, n *node.Node) error {
+			return errors.Join(n.Cast(context.Background(), prices, get), call(ctx, n))
+		}, gen.ErrNotAllowed},
 		{"without its context", 100, withoutContext, gen.ErrNotAllowed},
 		{"with one worker", 1, call, gen.ErrNotAllowed},
 		{"with one worker and without its context", 1, withoutContext, gen.ErrNotAllowed},
@@ -47,9 +51,13 @@ func TestCastThatCallsItsServiceDoesNotHang(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := nodetest.Start(t)
 				results := make(chan error, 2)
+				proceed := make(chan struct{})
 				require.NoError(t, node.ServeMethods(n, "prices", node.Methods{
-					"get":     func() {},
-					"refresh": func(ctx context.Context) { results <- tt.refresh(ctx, n) },
+					"get": func() {},
+					"refresh": func(ctx context.Context) {
+						<-proceed
+						results <- tt.refresh(ctx, n)
+					},
 				}, node.Workers(tt.workers)))
 				require.NoError(t, node.ServeMethods(n, "relay", node.Methods{
 					"get": func(ctx context.Context) error { return call(ctx, n) },
@@ -58,7 +66,9 @@ func TestCastThatCallsItsServiceDoesNotHang(t *testing.T) {
 				begin := time.Now()
 				for range cap(results) {
 					require.NoError(t, n.Cast(t.Context(), prices, gen.Atom("refresh")))
+					synctest.Wait() // the second cast arrives while the first is being handled
 				}
+				close(proceed)
 				for range cap(results) {
 					require.ErrorIs(t, <-results, tt.want)
 				}
@@ -66,6 +76,58 @@ func TestCastThatCallsItsServiceDoesNotHang(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The function for a cast starts a goroutine, and doesn't wait for it.
+func TestBackgroundCallSeesTheEarlierCastOfItsGoroutine(t *testing.T) {
+	const counter = gen.Atom("counter")
+	for _, isLocal := range []bool{true, false} {
+		for _, castHasContext := range []bool{true, false} {
+			synctest.Test(t, func(t *testing.T) {
+				n, peer := nodetest.Pair(t)
+				count, got := 0, 0
+				result := make(chan error, 1)
+				addAndGet := func(ctx context.Context) {
+					castCtx := context.Background()
+					if castHasContext {
+						castCtx = ctx
+					}
+					result <- errors.Join(n.Cast(castCtx, counter, gen.Atom("add")), n.Call(ctx, counter, gen.Atom("get"), etf.OK(&got)))
+				}
+				require.NoError(t, node.ServeMethods(n, "counter", node.Methods{
+					"add": func() { count++ },
+					"get": func() int { return count },
+					"import": func(ctx context.Context) {
+						go addAndGet(ctx) // exits when the call returns
+						time.Sleep(3 * time.Second)
+					},
+				}))
+				if isLocal {
+					require.NoError(t, n.Cast(t.Context(), counter, gen.Atom("import")))
+				} else {
+					peer.Cast("counter", etf.Atom("import"))
+				}
+				require.NoError(t, <-result)
+				require.Equal(t, 1, got)
+			})
+		}
+	}
+}
+
+func TestCastFromAnotherNodeCannotOvertakeItsOwnCast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const prices, get = gen.Atom("prices"), gen.Atom("get")
+		n, peer := nodetest.Pair(t)
+		result := make(chan error, 1)
+		require.NoError(t, node.ServeMethods(n, "prices", node.Methods{
+			"get": func() {},
+			"refresh": func(ctx context.Context) {
+				result <- errors.Join(n.Cast(context.Background(), prices, get), n.Call(ctx, prices, get, nil))
+			},
+		}))
+		peer.Cast("prices", etf.Atom("refresh"))
+		require.ErrorIs(t, <-result, gen.ErrNotAllowed)
+	})
 }
 
 // The caller is the function for a cast too, but to another service.

@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -101,6 +102,95 @@ func TestShutdownWaitsOnlyForDialsWithMessages(t *testing.T) {
 	})
 }
 
+func TestDialTakesNoTimeFromTerminate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		frozen := nodetest.NewPeer(t, nodetest.Start(t))
+		frozen.Suspend()
+		server := gen.ProcessID{Name: "audit", Node: gen.Atom(frozen.Name())}
+		n := nodetest.Start(t)
+		var saved atomic.Bool
+		startSaver(t, n, func(*saver) {
+			time.Sleep(3 * time.Second)
+			saved.Store(true)
+		})
+		require.NoError(t, n.Cast(t.Context(), server, 1))
+		// The shutdown waits for this function, so its call must not wait for the dial.
+		require.NoError(t, n.Export("app", "ask", func() error { return n.Call(context.Background(), server, 1, nil) }))
+		go n.RPC(t.Context(), n.Name(), "app", "ask", nil) // exits during the shutdown
+		synctest.Wait()
+
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		require.NoError(t, n.Shutdown(ctx))
+		require.True(t, saved.Load())
+	})
+}
+
+func TestStopWaitsForCastsUnlessOneFunctionStalls(t *testing.T) {
+	const feed = gen.Atom("feed")
+	for _, tt := range []struct {
+		name    string
+		workers int
+		call    gen.Atom
+		casts   []gen.Atom
+		written int32
+		takes   time.Duration
+	}{
+		{"slow casts", 100, "", []gen.Atom{"write", "write", "write"}, 3, 1800 * time.Millisecond},
+		{"casts that call the service", 100, "", []gen.Atom{"relay", "relay"}, 2, 1200 * time.Millisecond},
+		{"endless cast", 100, "", []gen.Atom{"write", "follow"}, 1, 1600 * time.Millisecond},
+		{"endless call", 1, "follow", []gen.Atom{"write"}, 1, 600 * time.Millisecond},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := nodetest.Start(t)
+				var written atomic.Int32
+				require.NoError(t, node.ServeMethods(n, "feed", node.Methods{
+					"write":  func() { time.Sleep(600 * time.Millisecond); written.Add(1) },
+					"relay":  func(ctx context.Context) error { return n.Call(ctx, feed, gen.Atom("write"), nil) },
+					"follow": func(ctx context.Context) { <-ctx.Done() },
+				}, node.Workers(tt.workers)))
+				if tt.call != "" {
+					go n.Call(t.Context(), feed, tt.call, nil) // exits when the service stops
+					synctest.Wait()
+				}
+				for _, cast := range tt.casts {
+					require.NoError(t, n.Cast(t.Context(), feed, cast))
+				}
+				operator, err := n.Mailbox("")
+				require.NoError(t, err)
+				_, err = operator.Monitor(t.Context(), feed)
+				require.NoError(t, err)
+				synctest.Wait()
+
+				begin := time.Now()
+				terminate := etf.Tuple{gen.Atom("terminate"), gen.Atom("normal")}
+				require.NoError(t, operator.Send(t.Context(), feed, etf.Tuple{gen.Atom("system"), etf.Tuple{operator.PID(), 1}, terminate}))
+				for range 2 { // the reply and the exit
+					_, err = operator.Receive(t.Context())
+					require.NoError(t, err)
+				}
+				require.Equal(t, tt.takes, time.Since(begin))
+				require.Equal(t, tt.written, written.Load())
+			})
+		})
+	}
+}
+
+// lazyResult needs the context of its function while it is encoded.
+type lazyResult struct{ err func() error }
+
+func (r lazyResult) MarshalETF() (any, error) { return gen.Atom("loaded"), r.err() }
+
+func TestRexEncodesTheResultBeforeItCancelsTheContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, peer := nodetest.Pair(t)
+		require.NoError(t, n.Export("app", "load", func(ctx context.Context) lazyResult { return lazyResult{ctx.Err} }))
+		request := etf.Tuple{etf.Atom("call"), etf.Atom("app"), etf.Atom("load"), etf.List{}, etf.Atom("user")}
+		peer.Call("rex", request).Returns(etf.Atom("loaded"))
+	})
+}
+
 // storedTerm decodes itself from the result of term_to_binary.
 type storedTerm struct{ Term any }
 
@@ -148,6 +238,17 @@ func TestStoppingTheRuntimeFromUserCodeDoesNotStall(t *testing.T) {
 			n, peer := nodetest.Pair(t, func(c *node.Config) { c.Middleware = []node.Middleware{stop} })
 			require.NoError(t, n.Export("app", "one", func() int { return 1 }))
 			peer.RPC("app", "one").Returns(1)
+			return n
+		},
+		"function that a middleware runs in a goroutine": func(t *testing.T) *node.Node {
+			detach := func(ctx context.Context, _ *node.CallInfo, next func(context.Context) error) error {
+				result := make(chan error)
+				go func() { result <- next(ctx) }() // exits when the function returns
+				return <-result
+			}
+			n, peer := nodetest.Pair(t, func(c *node.Config) { c.Middleware = []node.Middleware{detach} })
+			require.NoError(t, n.Export("app", "quit", func() { n.Runtime().Stop() }))
+			peer.RPC("app", "quit")
 			return n
 		},
 		"OnDrain": func(t *testing.T) *node.Node {

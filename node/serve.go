@@ -31,7 +31,8 @@ import (
 // overtaken by requests from other nodes.
 //
 // While a function handles a cast or a message, it can call its own service if it passes on its context. The call then
-// doesn't wait for other messages. It fails with gen.ErrNotAllowed if the function has first sent a message to the service.
+// doesn't wait for other messages. If the function has first sent a message to the service, the call fails with
+// gen.ErrNotAllowed. In a goroutine that the function has started, such a call waits until the function has returned.
 //
 // The context is canceled when the caller times out, exits or disconnects. [Caller] returns the caller's pid. If
 // handle panics or calls runtime.Goexit, as t.FailNow does, the reason and stack trace are logged, and the caller
@@ -40,8 +41,9 @@ import (
 //
 // The service is a process, so it can be monitored and linked to. It keeps running when a linked process exits. If
 // another process stops it, for example with GenServer.stop, the reason is logged and the service is restarted with a
-// new pid. GenServer.stop waits for earlier casts and messages, and cancels running calls. sys:get_state/1 waits for the
-// earlier casts and messages of its caller. Any node may call the service unless Config.Permissions mentions it.
+// new pid. GenServer.stop cancels earlier calls and waits for earlier casts and messages, but goes ahead once one function
+// has kept it waiting for a second. sys:get_state/1 waits for the earlier casts and messages of its caller. Any node may
+// call the service unless Config.Permissions mentions it.
 //
 // rpc:server_call/4 and rpc:multi_server_call/3 hang unless the service sends {Wrapper, Node, Reply} itself.
 //

@@ -82,6 +82,9 @@ func (t *turn) awaitEnd(ctx context.Context) bool {
 // BeginCall records that a process on this node is being called, and returns the context for the call. Call done when the
 // call has finished. BeginCall fails if the called service is waiting for the calling function, which would be a deadlock.
 func (r *Registry) BeginCall(ctx context.Context, call *dist.Signal) (_ context.Context, done func(), err error) {
+	if run := runOf(ctx); run != nil {
+		run.claimSends()
+	}
 	called := r.receiver(call)
 	if called == nil {
 		return ctx, func() {}, nil

@@ -30,6 +30,11 @@ type serviceProcess struct {
 	ctx    context.Context // canceled when the process exits
 	cancel context.CancelFunc
 
+	stopping    atomic.Bool     // see StopInOrder
+	progress    chan struct{}   // see noteProgress
+	calls       context.Context // derives from ctx; see callContext
+	cancelCalls context.CancelFunc
+
 	discarded sync.Once                  // see discard
 	handling  atomic.Pointer[messageRun] // nil unless the function for a message is running
 
@@ -46,6 +51,7 @@ type serviceProcess struct {
 func (s *service) newProcess() *serviceProcess {
 	r := &serviceProcess{
 		service:  s,
+		progress: make(chan struct{}, 1),
 		schedule: newSchedule(s.workers, s.queue, s.registry.cfg.MaxBytes),
 		streams:  make(map[*stream]struct{}),
 		latest:   make(map[gen.PID]*stream),
@@ -57,6 +63,7 @@ func (s *service) newProcess() *serviceProcess {
 		}
 	}
 	r.ctx, r.cancel = context.WithCancel(s.registry.ctx)
+	r.calls, r.cancelCalls = context.WithCancel(r.ctx)
 	return r
 }
 
@@ -128,10 +135,11 @@ func (s *serviceProcess) work(t *task) {
 	process.GrowStack()
 	var goroutine uint64
 	for t != nil {
-		if t.message != nil && goroutine == 0 {
+		if t.message != nil && t.isLocal() && goroutine == 0 {
 			goroutine = safe.GoroutineID()
 		}
 		t.goroutine = goroutine
+		s.noteProgress(t)
 		if t.round == late {
 			s.run(t)
 		} else {
@@ -340,14 +348,6 @@ func (s *serviceProcess) openStreams() []*stream {
 	return slices.Collect(maps.Keys(s.streams))
 }
 
-// isReceiver reports whether a local signal is addressed to the service.
-func (s *serviceProcess) isReceiver(sig *dist.Signal) bool {
-	if sig.Target == dist.ToName {
-		return sig.ToName == s.name
-	}
-	return sig.To.ID == s.pid.ID
-}
-
 // hasMessagesFrom reports whether a message from sender is queued or being handled.
 func (s *serviceProcess) hasMessagesFrom(sender gen.PID) bool {
 	s.mu.Lock()
@@ -381,7 +381,7 @@ func (s serviceTarget) Call(in *process.Inbound) {
 	m := s.lookupMethod(in.Request)
 	in.Measure(s.meterOf(m))
 	t := &task{service: s.serviceProcess, call: in, method: m, size: process.SizeOf(in.Request), pool: s.pools[m]}
-	t.ctx, t.cancel = context.WithCancel(s.ctx)
+	t.ctx, t.cancel = context.WithCancel(s.callContext(in))
 	s.inheritRun(t)
 	in.OnLost(func() { s.abandon(t) })
 	large, truncated := in.Request.(dist.TooLarge)
@@ -412,8 +412,12 @@ func (s serviceTarget) Deliver(m process.Message) error {
 		s.warnOfDropped(&m)
 		return gen.ErrProcessUnknown
 	}
+	run := s.handling.Load()
 	if !s.accept(&task{message: &m, size: process.SizeOf(m.Body)}) {
 		return gen.ErrProcessMailboxFull
+	}
+	if run != nil && s.workers > 1 && m.Conn != nil && m.Conn.IsSelf() {
+		run.addSender()
 	}
 	return nil
 }
@@ -464,11 +468,16 @@ func (s serviceTarget) Inspect(in *process.Inbound) {
 }
 
 func (s serviceTarget) Ended(reason error) {
+	s.interruptStreams(reason)
+	s.discarded.Do(s.discard)
+	s.registry.remove(s.serviceProcess)
+}
+
+// interruptStreams tells the consumers of the open streams why the service stops.
+func (s *serviceProcess) interruptStreams(reason error) {
 	for _, st := range s.openStreams() {
 		st.interrupt(fmt.Errorf("the service %s has stopped: %s", string(s.name), etf.FormatLimit(process.ReasonTerm(reason), 200)))
 	}
-	s.discarded.Do(s.discard)
-	s.registry.remove(s.serviceProcess)
 }
 
 // discard cancels the running tasks and drops the queued ones. If the node is shutting down, it logs how many there were.

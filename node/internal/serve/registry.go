@@ -58,6 +58,8 @@ type Registry struct {
 	drains   atomic.Int32          // number of Drain calls in progress
 	cutoff   atomic.Bool           // a drain has finished the earlier work, so new tasks are late unless they are passed on
 
+	byID sync.Map // from the ID of a pid to its *serviceProcess
+
 	mu    sync.Mutex
 	all   map[*serviceProcess]struct{}
 	waits waitGraph
@@ -77,12 +79,14 @@ func (r *Registry) add(s *serviceProcess) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.all[s] = struct{}{}
+	r.byID.Store(s.pid.ID, s)
 }
 
 func (r *Registry) remove(s *serviceProcess) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.all, s)
+	r.byID.Delete(s.pid.ID)
 }
 
 // AddLoad adds the current numbers of running and queued calls to stats.
@@ -126,14 +130,13 @@ func (r *Registry) find(name gen.Atom) *service {
 
 // receiver returns the service that a local signal is addressed to, or nil.
 func (r *Registry) receiver(to *dist.Signal) *serviceProcess {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for s := range r.all {
-		if s.isReceiver(to) {
-			return s
-		}
+	pid := to.To
+	if to.Target == dist.ToName {
+		pid, _ = r.cfg.Processes.Whereis(to.ToName)
 	}
-	return nil
+	found, _ := r.byID.Load(pid.ID)
+	s, _ := found.(*serviceProcess)
+	return s
 }
 
 // Functions returns "service:function" for each Method, and the name of each single-function service.

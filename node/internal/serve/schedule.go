@@ -65,7 +65,7 @@ type task struct {
 	cancel context.CancelFunc
 
 	stream    *stream // nil unless the method takes or returns one
-	goroutine uint64  // the goroutine that runs a message; see messageRun
+	goroutine uint64  // see messageRun
 
 	backlog    *backlog // the backlog that holds the task, or nil
 	prev, next *task    // neighbors in the backlog

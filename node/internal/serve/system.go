@@ -1,10 +1,21 @@
 package serve
 
-import "gonode/node/internal/process"
+import (
+	"context"
+	"time"
+
+	"gonode/node/internal/process"
+)
+
+// stopWait is how long one function can keep a stop waiting. The function may be one that runs until its context is done.
+const stopWait = time.Second
 
 // StopInOrder implements kernel.Ordered. It waits for the messages of all senders, because in some OTP releases,
-// gen_server:stop/1 sends its request from a new process. It doesn't wait for running calls, which are canceled.
+// gen_server:stop/1 sends its request from a new process. It cancels the earlier calls instead of waiting for them.
 func (s serviceTarget) StopInOrder(in *process.Inbound, reason error) {
+	if s.stopping.Swap(true) {
+		return
+	}
 	stop := func() { s.registry.cfg.Processes.Stop(in.To, reason) }
 	s.mu.Lock()
 	hasMessages := len(s.schedule.pending) > 0
@@ -15,6 +26,46 @@ func (s serviceTarget) StopInOrder(in *process.Inbound, reason error) {
 	}
 	if !hasMessages || !s.queueSystem(in, stopAndWait) {
 		stop()
+		return
+	}
+	s.interruptStreams(reason)
+	s.cancelCalls()
+	go s.stopIfStalled(stop) // exits when the service stops
+}
+
+// callContext returns the context from which the context of a call derives.
+func (s *serviceProcess) callContext(in *process.Inbound) context.Context {
+	// A stop must not cancel the calls that the messages before it need.
+	run := runOf(in.Context)
+	isReentry := run != nil && run.service == s.service
+	if isReentry || s.stopping.Load() {
+		return s.ctx
+	}
+	return s.calls
+}
+
+// noteProgress tells stopIfStalled that t starts, if t is one of the tasks that run in order of arrival.
+func (s *serviceProcess) noteProgress(t *task) {
+	if t.call != nil && s.workers > 1 {
+		return
+	}
+	select {
+	case s.progress <- struct{}{}:
+	default:
+	}
+}
+
+// stopIfStalled calls stop once one function has run for stopWait.
+func (s *serviceProcess) stopIfStalled(stop func()) {
+	for {
+		select {
+		case <-s.progress:
+		case <-s.ctx.Done():
+			return
+		case <-time.After(stopWait):
+			stop()
+			return
+		}
 	}
 }
 
