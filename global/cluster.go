@@ -1,6 +1,7 @@
 package global
 
 import (
+	"cmp"
 	"context"
 	"embed"
 	"fmt"
@@ -115,7 +116,9 @@ func (v *view) isRival(i int, pid gen.PID) bool {
 // fill registers the names on the members that lack them, except for names that are taken. It carries on after an error,
 // because the other members may belong to another cluster.
 func (v *view) fill(ctx context.Context) (failure error) {
-	for _, m := range v.members {
+	// All Go nodes use the same order, so that rivals meet on one member even if the members aren't connected to each other.
+	byName := func(a, b member) int { return cmp.Compare(a.Name, b.Name) }
+	for _, m := range slices.SortedFunc(slices.Values(v.members), byName) {
 		if err := v.claim(ctx, m); err != nil {
 			failure, v.partial = err, true
 		}

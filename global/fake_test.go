@@ -19,7 +19,8 @@ import (
 type fakeCluster struct {
 	mu      sync.Mutex
 	members []*fakeMember
-	locks   int // how often the cluster's lock has been taken
+	onLock  func() // may be nil
+	locks   int    // how often the cluster's lock has been taken
 }
 
 type fakeMember struct {
@@ -120,6 +121,9 @@ func (m *fakeMember) evaluate(_ any, bindings []etf.Tuple, _, _, _ any) (map[gen
 	}
 	if inputs["Claims"] != nil {
 		m.cluster.locks++
+		if m.cluster.onLock != nil {
+			m.cluster.onLock()
+		}
 	}
 	m.cluster.mu.Unlock()
 

@@ -317,3 +317,20 @@ func TestNameOfExitedProcessIsFree(t *testing.T) {
 		require.Equal(t, pid, member.whereis("geo"))
 	})
 }
+
+// Two Go nodes may have connected to the members in different orders. If each began with another one, both would win.
+func TestSeparateMembersAreClaimedInTheOrderOfTheirNames(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.Start(t)
+		claimed := make(chan string, 2)
+		for _, name := range []string{"b@127.0.0.1", "a@127.0.0.1"} {
+			cluster := &fakeCluster{onLock: func() { claimed <- name }}
+			cluster.add(t, nodetest.Start(t, func(c *node.Config) { c.Name = name }))
+			require.NoError(t, n.Connect(t.Context(), name))
+			time.Sleep(time.Second)
+		}
+		require.NoError(t, Register(t.Context(), n, "leader", newProcess(t, n).PID()))
+		require.Equal(t, "a@127.0.0.1", <-claimed)
+		require.Equal(t, "b@127.0.0.1", <-claimed)
+	})
+}
