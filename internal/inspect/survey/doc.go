@@ -31,7 +31,8 @@
 //     those with more than 100 children. Restarts are "not checked" if one of those has restarted a child, or if a supervisor is
 //     busy or has a large heap. Examine counts restarts for at most 10 seconds.
 //   - If both a process and its binaries exceed an eighth of a query's memory budget, the binaries that it shares with others
-//     are counted in full. If a process has too many monitors to list, the process that it is calling isn't found.
+//     are counted in full, up to the size of all binaries.
+//     If a process has too many monitors to list, the process that it is calling isn't found.
 //   - If more than 1,000 processes wait in the same function, only 1,000 are examined. Counts of waiting and blocked
 //     processes are then lower bounds.
 //   - Examine only finds missing nodes that are members of RabbitMQ or of a Mnesia database.

@@ -86,14 +86,17 @@ end,
 
 %% The list of a process's binaries is smaller than the process, and smaller than the binaries. If
 %% both are large, the list may not fit into the budget.
+%% The garbage collector counts a binary once for each reference, so its total can be impossibly large.
 Listable = Budget div 8,
+AllBinaries = try erlang:memory(binary) catch error:notsup -> 0 end,
 BinariesOf = fun
     (Pid, Memory) when Memory =< Listable ->
         ShareOfBinaries(Pid);
     (Pid, _) ->
         case SizeOfBinaries(Pid) of
             Size when Size =< Listable -> ShareOfBinaries(Pid);
-            Size -> Size
+            Size when Size > AllBinaries, Memory =< Budget div 2 -> ShareOfBinaries(Pid);
+            Size -> min(Size, AllBinaries)
         end
 end,
 
