@@ -92,7 +92,7 @@ AllBinaries = try erlang:memory(binary) catch error:notsup -> 0 end,
 BinariesOf = fun
     (Pid, Memory) when Memory =< Listable ->
         ShareOfBinaries(Pid);
-    (Pid, _) ->
+    (Pid, Memory) ->
         case SizeOfBinaries(Pid) of
             Size when Size =< Listable -> ShareOfBinaries(Pid);
             Size when Size > AllBinaries, Memory =< Budget div 2 -> ShareOfBinaries(Pid);
