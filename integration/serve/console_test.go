@@ -3,6 +3,7 @@ package serve
 import (
 	"bytes"
 	"log/slog"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -91,6 +92,17 @@ func TestCallCommandPrintsRemoteOutput(t *testing.T) {
 		p.Exits(-1)
 		harness.Eval(t, a, "stop", "job ! stop")
 		harness.Eventually(t, "the job has finished", func() bool { return strings.Contains(a.Log(), "finished") })
+
+		// Ctrl-C ends a function at its next line of output.
+		p = c.Gonode(`eval a@127.0.0.1 --timeout 10m 'register(loop, self()), (fun P() -> io:format("tick~n"), timer:sleep(10), P() end)()'`)
+		harness.Eventually(t, "the loop prints", func() bool { return strings.Contains(p.Stderr.String(), "tick") })
+		require.NoError(t, p.Cmd.Process.Signal(os.Interrupt))
+		p.Exits(1)
+		harness.EvalWithin(t, a, "undefined", "whereis(loop)")
+
+		// A process that is printing when the command returns is not disturbed.
+		c.Gonode(`eval a@127.0.0.1 'spawn(fun() -> [io:format("") || _ <- lists:seq(1, 2000)], io:format(user, "printed all~n", []) end)'`).Exits(0)
+		harness.Eventually(t, "the process has finished", func() bool { return strings.Contains(a.Log(), "printed all") })
 		harness.EvalWithin(t, a, "[]", "[F || {F, _} <- maps:get(filters, logger:get_primary_config()), lists:member($@, atom_to_list(F))]")
 		harness.RequireQuiet(t, a)
 	})

@@ -18,7 +18,7 @@ import (
 var programs embed.FS
 
 // Apply is like Call, but for the user's functions. They can print on other nodes too, and they and the processes that
-// they start can still print after the command has exited.
+// they start can still print after the command has exited, unless it was interrupted.
 func (t Target) Apply(ctx context.Context, module, function string, args ...any) (any, error) {
 	answer, err := t.run(ctx, "call.erl", callInputs(module, function, args, true))
 	if errors.Is(err, node.ErrUndef) { // not an Erlang node
@@ -48,7 +48,15 @@ func (t Target) run(ctx context.Context, program string, inputs map[string]any) 
 	call := func(ctx context.Context, module, function string, result any, args ...any) error {
 		return t.From.RPC(ctx, t.Name, module, function, result, args...)
 	}
+	session, err := t.From.Mailbox("") // see leader.erl; it exits with the node at the latest
+	if err != nil {
+		return nil, err
+	}
+	inputs["Session"] = session.PID()
 	err = evaluate.Program{Files: programs, Name: program}.Run(ctx, call, inputs, &answer)
+	if errors.Is(ctx.Err(), context.Canceled) {
+		session.CloseWith(&node.ExitReason{Term: gen.Atom("interrupted")})
+	}
 	return answer, err
 }
 

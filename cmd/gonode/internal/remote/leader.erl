@@ -2,6 +2,7 @@
 %% node's console once the command is gone. The command itself can't be the group leader: other nodes
 %% can't reach it, and a process crashes if it prints after its group leader has exited.
 %%
+%% Input:   Session - a process of the command, which exits with interrupted after Ctrl-C
 %% Defines: Apply
 %% Cost:    One process, and a filter of the logger until the code returns or the command exits. If the
 %%          code may have spawned a process, the leader then reads the group leader of every process,
@@ -33,38 +34,34 @@ AddFilter = fun(Leader) ->
         demonitor(Ref, [flush])
     end
 end,
+RemoveFilter = fun() -> spawn(logger, remove_primary_filter, [Filter]) end,
 
-ToConsole = fun({io_request, From, ReplyAs, _} = Message) ->
-    case whereis(user) of
-        undefined -> From ! {io_reply, ReplyAs, {error, enotsup}};
-        Console -> Console ! Message
+IsInput = fun(Request) ->
+    is_tuple(Request) andalso lists:member(element(1, Request), [get_line, get_chars, get_until])
+end,
+
+%% Passes on an I/O request, and adds it to the requests that await a reply. The output is the command,
+%% the node's console, or undefined. Without an output, a process crashes when it prints.
+Forward = fun({io_request, From, ReplyAs, Request} = Message, Output, Pending) ->
+    case {Output, Output =/= Command andalso IsInput(Request)} of
+        {undefined, _} ->
+            From ! {io_reply, ReplyAs, {error, terminated}},
+            Pending;
+        {_, true} ->
+            %% Nobody is there to respond to a prompt, which some functions repeat forever.
+            exit(From, terminated),
+            From ! {io_reply, ReplyAs, {error, terminated}},
+            Pending;
+        {_, false} ->
+            Key = erlang:unique_integer([monotonic]),
+            erlang:send(Output, {io_request, self(), Key, Request}, [noconnect]),
+            Pending#{Key => Message}
     end
 end,
 
-%% An output is either console, or a map of the requests that the command hasn't replied to.
-Forward = fun
-    (Message, console) ->
-        ToConsole(Message),
-        console;
-    ({io_request, _, _, Request} = Message, Pending) ->
-        Key = erlang:unique_integer([monotonic]),
-        erlang:send(Command, {io_request, self(), Key, Request}, [noconnect]),
-        Pending#{Key => Message}
-end,
-
-ForwardReply = fun(Key, Reply, Pending) ->
-    {{io_request, From, ReplyAs, _}, Rest} = maps:take(Key, Pending),
-    From ! {io_reply, ReplyAs, Reply},
-    Rest
-end,
-
-SwitchToConsole = fun
-    (console) ->
-        console;
-    (Pending) ->
-        spawn(logger, remove_primary_filter, [Filter]),
-        [ToConsole(Message) || {_, Message} <- lists:sort(maps:to_list(Pending))],
-        console
+Redirect = fun(Pending, Output) ->
+    Again = fun({_, Message}, Waiting) -> Forward(Message, Output, Waiting) end,
+    lists:foldl(Again, #{}, lists:sort(maps:to_list(Pending)))
 end,
 
 MoveOutputTo = fun(Console) ->
@@ -79,16 +76,6 @@ MoveOutputTo = fun(Console) ->
     lists:foreach(Move, processes())
 end,
 
-ForwardLastRequests = fun ForwardLastRequests() ->
-    receive
-        {io_request, _, _, _} = Message ->
-            ToConsole(Message),
-            ForwardLastRequests()
-    after 0 ->
-        ok
-    end
-end,
-
 %% Gives the console to the processes that the code leaves running.
 HandOver = fun
     (undefined) ->
@@ -96,29 +83,48 @@ HandOver = fun
     (Console) ->
         MoveOutputTo(Console),
         %% Once more, for the processes that were spawned in the meantime.
-        MoveOutputTo(Console),
-        ForwardLastRequests()
+        MoveOutputTo(Console)
 end,
 
-Lead = fun Lead(Caller, Output, HasSpawned) ->
+%% A process crashes if its group leader exits before the reply. So the leader waits for all replies, and
+%% for a moment longer, in case a process has looked up its group leader just before the handover.
+TimeToLive = fun
+    (over, Pending) when map_size(Pending) =:= 0 -> 1000;
+    (_, _) -> infinity
+end,
+
+%% The phase is alone until the code has spawned a process, and over once the code has returned.
+Lead = fun Lead(Caller, Phase, Output, Pending) ->
     receive
         {io_request, _, _, _} = Message ->
-            Lead(Caller, Forward(Message, Output), HasSpawned);
-        {io_reply, Key, Reply} when is_map_key(Key, Output) ->
-            Lead(Caller, ForwardReply(Key, Reply, Output), HasSpawned);
-        {trace, Caller, spawn, _, _} when not HasSpawned ->
+            Lead(Caller, Phase, Output, Forward(Message, Output, Pending));
+        {io_reply, Key, Reply} when is_map_key(Key, Pending) ->
+            {{io_request, From, ReplyAs, _}, Rest} = maps:take(Key, Pending),
+            From ! {io_reply, ReplyAs, Reply},
+            Lead(Caller, Phase, Output, Rest);
+        {trace, Caller, spawn, _, _} when Phase =:= alone ->
             try erlang:trace(Caller, false, [procs]) catch error:badarg -> exited end,
-            Lead(Caller, Output, true);
-        {'DOWN', _, _, Command, _} ->
-            Lead(Caller, SwitchToConsole(Output), HasSpawned);
+            Lead(Caller, has_spawned, Output, Pending);
+        {'DOWN', _, _, Session, interrupted} ->
+            Phase =:= over orelse RemoveFilter(),
+            Lead(Caller, Phase, undefined, Redirect(Pending, undefined));
+        {'DOWN', _, _, Command, _} when Output =:= Command ->
+            Phase =:= over orelse RemoveFilter(),
+            Console = whereis(user),
+            Lead(Caller, Phase, Console, Redirect(Pending, Console));
         {'DOWN', _, _, Caller, _} ->
             erlang:trace_delivered(Caller),
-            Lead(Caller, Output, HasSpawned);
+            Lead(Caller, Phase, Output, Pending);
+        {trace_delivered, Caller, _} when Phase =:= alone ->
+            Output =:= Command andalso RemoveFilter();
         {trace_delivered, Caller, _} ->
-            SwitchToConsole(Output),
-            HasSpawned andalso HandOver(whereis(user));
+            Output =:= Command andalso RemoveFilter(),
+            HandOver(whereis(user)),
+            Lead(Caller, over, Output, Pending);
         _ ->
-            Lead(Caller, Output, HasSpawned)
+            Lead(Caller, Phase, Output, Pending)
+    after TimeToLive(Phase, Pending) ->
+        ok
     end
 end,
 
@@ -128,9 +134,11 @@ StartLeader = fun(Trace) ->
     Caller = self(),
     Leader = spawn(fun() ->
         monitor(process, Caller),
+        monitor(process, Session),
         monitor(process, Command),
         receive
-            {is_traced, SeesSpawns} -> Lead(Caller, #{}, not SeesSpawns)
+            {is_traced, true} -> Lead(Caller, alone, Command, #{});
+            {is_traced, false} -> Lead(Caller, has_spawned, Command, #{})
         end
     end),
     AddFilter(Leader),

@@ -262,7 +262,7 @@ func (f *Flags) With(ctx context.Context, a *cli.App, target string, timeout tim
 	defer t.Close()
 	err = do(timed, t)
 	if ctx.Err() == nil && isTimeout(timed, err) {
-		return timeoutError(timeout, t.Name+" is connected, but the call did not finish in time: "+
+		return timeoutError(timeout, t.Name+" is connected, but the call did not finish in time, and may keep running: "+
 			"set a longer --timeout, or check what the call is waiting for")
 	}
 	return Explain(ctx, timed, timeout, err)
