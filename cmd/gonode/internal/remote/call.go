@@ -48,14 +48,14 @@ func (t Target) run(ctx context.Context, program string, inputs map[string]any) 
 	call := func(ctx context.Context, module, function string, result any, args ...any) error {
 		return t.From.RPC(ctx, t.Name, module, function, result, args...)
 	}
-	session, err := t.From.Mailbox("") // see leader.erl; it exits with the node at the latest
+	session, err := t.From.Mailbox("") // see leader.erl; unless it is closed below, it exits with the node
 	if err != nil {
 		return nil, err
 	}
 	inputs["Session"] = session.PID()
 	err = evaluate.Program{Files: programs, Name: program}.Run(ctx, call, inputs, &answer)
 	if errors.Is(ctx.Err(), context.Canceled) {
-		session.CloseWith(&node.ExitReason{Term: gen.Atom("interrupted")})
+		session.Close()
 	}
 	return answer, err
 }

@@ -2,11 +2,11 @@
 %% node's console once the command is gone. The command itself can't be the group leader: other nodes
 %% can't reach it, and a process crashes if it prints after its group leader has exited.
 %%
-%% Input:   Session - a process of the command, which exits with interrupted after Ctrl-C
+%% Input:   Session - a process of the command, which exits normally only after Ctrl-C
 %% Defines: Apply
-%% Cost:    One process, and a filter of the logger until the code returns or the command exits. If the
-%%          code may have spawned a process, the leader then reads the group leader of every process,
-%%          which takes seconds on a large node.
+%% Cost:    One process, and a filter of the logger while the command runs. If the code may have spawned
+%%          a process, the leader finally reads the group leader of every process, which takes seconds on
+%%          a large node.
 
 Command = group_leader(),
 Filter = node(Command),
@@ -93,7 +93,17 @@ TimeToLive = fun
     (_, _) -> infinity
 end,
 
-%% The phase is alone until the code has spawned a process, and over once the code has returned.
+%% Returns the phase once the command is gone.
+WithoutCommand = fun
+    (returned) ->
+        HandOver(whereis(user)),
+        over;
+    (Phase) ->
+        Phase
+end,
+
+%% The phase is alone until the code has spawned a process. It is then has_spawned until the code returns,
+%% returned until the command is gone, and over.
 Lead = fun Lead(Caller, Phase, Output, Pending) ->
     receive
         {io_request, _, _, _} = Message ->
@@ -105,22 +115,23 @@ Lead = fun Lead(Caller, Phase, Output, Pending) ->
         {trace, Caller, spawn, _, _} when Phase =:= alone ->
             try erlang:trace(Caller, false, [procs]) catch error:badarg -> exited end,
             Lead(Caller, has_spawned, Output, Pending);
-        {'DOWN', _, _, Session, interrupted} ->
-            Phase =:= over orelse RemoveFilter(),
-            Lead(Caller, Phase, undefined, Redirect(Pending, undefined));
+        {'DOWN', _, _, Session, normal} when Output =:= Command ->
+            RemoveFilter(),
+            Lead(Caller, WithoutCommand(Phase), undefined, Redirect(Pending, undefined));
         {'DOWN', _, _, Command, _} when Output =:= Command ->
-            Phase =:= over orelse RemoveFilter(),
+            RemoveFilter(),
             Console = whereis(user),
-            Lead(Caller, Phase, Console, Redirect(Pending, Console));
+            Redirected = Redirect(Pending, Console),
+            Lead(Caller, WithoutCommand(Phase), Console, Redirected);
         {'DOWN', _, _, Caller, _} ->
             erlang:trace_delivered(Caller),
             Lead(Caller, Phase, Output, Pending);
         {trace_delivered, Caller, _} when Phase =:= alone ->
             Output =:= Command andalso RemoveFilter();
+        {trace_delivered, Caller, _} when Output =:= Command ->
+            Lead(Caller, returned, Output, Pending);
         {trace_delivered, Caller, _} ->
-            Output =:= Command andalso RemoveFilter(),
-            HandOver(whereis(user)),
-            Lead(Caller, over, Output, Pending);
+            Lead(Caller, WithoutCommand(returned), Output, Pending);
         _ ->
             Lead(Caller, Phase, Output, Pending)
     after TimeToLive(Phase, Pending) ->
