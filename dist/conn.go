@@ -168,7 +168,19 @@ func (c *Conn) hasRoomFor(e *encoder) bool {
 	if !c.full() {
 		return true
 	}
+	if e.size() <= c.out.fragmentSize && c.mayHold(e.route) {
+		return true
+	}
 	return c.hasRoomForFrames() && c.out.skipsLanes(e)
+}
+
+// mayHold reports whether a small signal on route r can wait in its lane although the queue is full. Outcomes have room of
+// their own, so that a process isn't blocked by the large messages of others when it replies. The caller holds mu.
+func (c *Conn) mayHold(r route) bool {
+	if !r.isOutcome || len(c.out.barriers) == 0 {
+		return false
+	}
+	return c.out.smallOutcomes+c.out.pendingFrames() < c.cfg.SendLimit
 }
 
 // maxBlocked is the number of Send calls that may encode a signal while the queue is full. Further ones wait without encoding.
@@ -183,7 +195,7 @@ func (c *Conn) mayEncode(r route) bool {
 	if c.blocked >= maxBlocked {
 		return false
 	}
-	return c.hasRoomForFrames() && c.out.isClear(r)
+	return c.mayHold(r) || c.hasRoomForFrames() && c.out.isClear(r)
 }
 
 // AwaitRoom waits until fewer than Config.SendLimit bytes are queued, including large messages, or until the connection

@@ -139,8 +139,8 @@ func TestLargeReplyBlocksOnlySignalsThatCannotOvertakeIt(t *testing.T) {
 	}
 }
 
-// A reply counts as sent when Send returns, and a shutdown no longer waits for it then.
-func TestOnlyResultsWaitForLargeMessageOfAnotherSender(t *testing.T) {
+// An actor that is blocked in a reply to a frozen node can't answer other nodes.
+func TestLargeMessageBlocksResultsOnlyOnceTheyFillTheirRoom(t *testing.T) {
 	bubble(t, Config{SendLimit: 1000, fragmentSize: 500, TickTime: -1}, func(a *served, peer net.Conn) {
 		limited, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
@@ -151,7 +151,12 @@ func TestOnlyResultsWaitForLargeMessageOfAnotherSender(t *testing.T) {
 		pong.Outcome = false
 		require.NoError(t, a.Send(limited, pong))
 		require.NoError(t, a.Send(limited, &Signal{Kind: KindExit, From: pidA(7), To: pong.To, Message: 0}))
-		require.ErrorIs(t, a.Send(limited, replyTo(4, 5, 0)), context.DeadlineExceeded)
+		require.NoError(t, a.Send(limited, replyTo(4, 5, 0)))
+		var err error
+		for i := 0; err == nil && i < 100; i++ {
+			err = a.Send(limited, replyTo(4, 5, 0))
+		}
+		require.ErrorIs(t, err, context.DeadlineExceeded)
 		discard(peer)
 		require.NoError(t, a.Send(ctx, replyTo(4, 5, 0)))
 	})

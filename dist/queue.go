@@ -42,6 +42,8 @@ type queue struct {
 	waiting  int        // bytes in all lanes
 	sequence uint64     // sequence ID of the last fragmented message
 
+	smallOutcomes int // the part of waiting that belongs to outcomes of at most one fragment
+
 	signals uint64 // number of signals added so far
 }
 
@@ -55,6 +57,7 @@ type lane struct {
 type waiting struct {
 	route    route
 	number   uint64 // value of queue.signals when the message was added
+	small    int    // what the message adds to queue.smallOutcomes
 	atoms    []headerRef
 	first    int      // minimum size of the first frame's data: the control tuple is never split
 	parts    [][]byte // the unwritten data
@@ -147,6 +150,10 @@ func (q *queue) addToLane(w *waiting) {
 	w.number = q.signals
 	l.messages = append(l.messages, w)
 	q.waiting += w.size
+	if w.route.isOutcome && w.size <= q.fragmentSize {
+		w.small = w.size
+		q.smallOutcomes += w.small
+	}
 	if w.route.isBarrier {
 		q.barriers = append(q.barriers, w)
 	}
@@ -244,6 +251,7 @@ func (q *queue) isHeldBack(w *waiting) bool {
 // forget releases a message whose last frame has been taken. It stays in q.barriers until the older ones have been taken, too.
 func (q *queue) forget(w *waiting) {
 	w.parts = nil
+	q.smallOutcomes -= w.small
 	if q.largest == w {
 		q.largest = nil
 	}
