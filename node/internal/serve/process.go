@@ -412,12 +412,8 @@ func (s serviceTarget) Deliver(m process.Message) error {
 		s.warnOfDropped(&m)
 		return gen.ErrProcessUnknown
 	}
-	run := s.handling.Load()
 	if !s.accept(&task{message: &m, size: process.SizeOf(m.Body)}) {
 		return gen.ErrProcessMailboxFull
-	}
-	if run != nil && s.workers > 1 && m.Conn != nil && m.Conn.IsSelf() {
-		run.addSender()
 	}
 	return nil
 }

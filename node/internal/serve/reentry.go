@@ -27,7 +27,7 @@ type messageRun struct {
 	goroutine uint64
 
 	hasSent atomic.Bool // the function, or a goroutine that uses its context, has sent a message to the same service
-	senders sync.Map    // the IDs of all goroutines whose messages to the service were queued during the run
+	senders sync.Map    // the IDs of all goroutines that have sent messages to the service during the run
 }
 
 // addSender records that the current goroutine has sent a message to the service, with any context.
@@ -95,12 +95,15 @@ func (s *serviceProcess) inheritRun(t *task) {
 
 // NoteSend must be called before a message is sent to a process on this node.
 func (r *Registry) NoteSend(ctx context.Context, to *dist.Signal) {
-	run := runOf(ctx)
-	if run == nil {
+	s := r.receiver(to)
+	if s == nil || s.workers == 1 {
 		return
 	}
-	if s := r.receiver(to); s != nil && s.service == run.service {
+	if run := runOf(ctx); run != nil && run.service == s.service {
 		run.hasSent.Store(true)
+	}
+	if run := s.handling.Load(); run != nil {
+		run.addSender()
 	}
 }
 
