@@ -66,7 +66,7 @@ func TestRegistrationLeavesNoProcessBehind(t *testing.T) {
 		require.NoError(t, Register(t.Context(), n, "geo", box.PID()))
 		box.Close()
 		require.ElementsMatch(t, before, processes())
-		require.NotContains(t, keepers, n)
+		require.False(t, hasKeeper(n))
 	})
 }
 
@@ -273,7 +273,7 @@ func TestNameThatWasGivenUpIsNotRestored(t *testing.T) {
 				successor.Close()
 				time.Sleep(settleTime)
 				require.Zero(t, member.nameCount())
-				require.NotContains(t, keepers, n)
+				require.False(t, hasKeeper(n))
 
 				require.NoError(t, Register(t.Context(), n, "geo", pid))
 				require.Equal(t, pid, member.whereis("geo"))
@@ -333,4 +333,10 @@ func TestSeparateMembersAreClaimedInTheOrderOfTheirNames(t *testing.T) {
 		require.Equal(t, "a@127.0.0.1", <-claimed)
 		require.Equal(t, "b@127.0.0.1", <-claimed)
 	})
+}
+
+func hasKeeper(n *node.Node) bool {
+	keepersMu.Lock()
+	defer keepersMu.Unlock()
+	return keepers[n] != nil
 }
