@@ -48,7 +48,7 @@ func (t Target) run(ctx context.Context, program string, inputs map[string]any) 
 	call := func(ctx context.Context, module, function string, result any, args ...any) error {
 		return t.From.RPC(ctx, t.Name, module, function, result, args...)
 	}
-	session, err := t.From.Mailbox("") // see leader.erl; unless it is closed below, it exits with the node
+	session, err := t.From.Mailbox("") // see leader.erl
 	if err != nil {
 		return nil, err
 	}
@@ -56,6 +56,8 @@ func (t Target) run(ctx context.Context, program string, inputs map[string]any) 
 	err = evaluate.Program{Files: programs, Name: program}.Run(ctx, call, inputs, &answer)
 	if errors.Is(ctx.Err(), context.Canceled) {
 		session.Close()
+	} else {
+		session.CloseWith(gen.TerminateReasonShutdown)
 	}
 	return answer, err
 }

@@ -15,6 +15,21 @@ import (
 	"gonode/node"
 )
 
+// While the target monitors a process of the command, the command's shutdown waits for the target, even if that hangs.
+func TestEvaluationLeavesNoProcessOnTheCommandsNode(t *testing.T) {
+	n, err := node.Start(t.Context(), node.Config{Name: "a@127.0.0.1", Cookie: "secret", EPMD: epmd.None})
+	require.NoError(t, err)
+	defer func() { require.NoError(t, n.Shutdown(context.Background())) }()
+	before, err := n.Runtime().ProcessList()
+	require.NoError(t, err)
+
+	_, _, err = Target{From: n, Name: "absent@127.0.0.1"}.Eval(t.Context(), "ok")
+	require.Error(t, err)
+	after, err := n.Runtime().ProcessList()
+	require.NoError(t, err)
+	require.ElementsMatch(t, before, after)
+}
+
 func TestSlowCallIsNotBlamedOnNetwork(t *testing.T) {
 	n, err := node.Start(t.Context(), node.Config{Name: "a@127.0.0.1", Cookie: "secret", EPMD: epmd.None})
 	require.NoError(t, err)
