@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gonode/integration/beam"
 	"gonode/integration/harness"
 	"gonode/integration/needs"
 	"gonode/internal/inspect/health"
@@ -51,6 +52,23 @@ func TestBinaryWithManyReferencesIsCountedOnce(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, "index", inside.Largest[0].Name)
 		require.Less(t, inside.Largest[0].Binaries, int64(100e6))
+	})
+}
+
+// With +Mea min, erlang:memory/1 is not supported.
+func TestBinariesOfLargeProcessAreCountedWithoutMemoryStatistics(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		shop := c.Beam("shop", func(o *beam.Options) { o.Args = []string{"+Mea", "min"} })
+		harness.Eval(t, shop, "ok", `Data = {binary:copy(<<0>>, 20000000), lists:seq(1, 1500000)}, Test = self(),
+			register(index, spawn(fun() -> garbage_collect(), Test ! ready, timer:sleep(infinity), Data end)),
+			receive ready -> ok end`)
+		s := survey.New(survey.Config{Node: c.GoNode("inspector", harness.Quietly), Seed: shop.Name(), NoTrace: true})
+		s.Examine(t.Context())
+		inside, err := s.Inside(t.Context(), shop.Name())
+		require.NoError(t, err)
+		require.Equal(t, "index", inside.Largest[0].Name)
+		require.GreaterOrEqual(t, inside.Largest[0].Binaries, int64(20e6))
 	})
 }
 

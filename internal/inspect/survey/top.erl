@@ -88,7 +88,7 @@ end,
 %% both are large, the list may not fit into the budget.
 %% The garbage collector counts a binary once for each reference, so its total can be impossibly large.
 Listable = Budget div 8,
-AllBinaries = try erlang:memory(binary) catch error:notsup -> 0 end,
+AllBinaries = try erlang:memory(binary) catch error:notsup -> infinity end,
 BinariesOf = fun
     (Pid, Memory) when Memory =< Listable ->
         ShareOfBinaries(Pid);
