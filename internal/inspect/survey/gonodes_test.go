@@ -204,22 +204,24 @@ func TestNothingRemainsOfNodesThatHaveLeft(t *testing.T) {
 	}
 }
 
-func TestMonitorOfShutdownEndsWithItsJob(t *testing.T) {
+func TestShutdownIsNoticedBetweenRunsOfWatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		from, shop := nodetest.Start(t), nodetest.Start(t)
-		_, err := shop.Mailbox("kernel_safe_sup")
+		from, shop := nodetest.Start(t), nodetest.Start(t) // shop can't run watch.erl, so each run ends at once
+		supervisor, err := shop.Mailbox("kernel_safe_sup")
 		require.NoError(t, err)
 		require.NoError(t, from.Connect(t.Context(), shop.Name()))
 		before := processCount(t, from)
 		s := New(Config{Node: from})
+		n := &member{Node: health.Node{Name: shop.Name(), Pulses: []health.Pulse{{Processes: health.Usage{Used: 50}}}}}
+		s.mu.Lock()
+		s.nodes[n.Name] = n
+		s.dispatch(t.Context(), n)
+		s.mu.Unlock()
+		synctest.Wait()
 
-		stop := s.monitorShutdown(t.Context(), shop.Name())
-		require.Equal(t, before+1, processCount(t, from))
-		stop()
-		require.Equal(t, before, processCount(t, from))
-
-		_, err = watchJob().run(t.Context(), s, member{Node: health.Node{Name: shop.Name()}})
-		require.ErrorIs(t, err, node.ErrUndef, "a Go node can't run the program")
+		supervisor.CloseWith(gen.TerminateReasonShutdown)
+		s.running.Wait()
+		require.Equal(t, health.Stopped, n.Ending)
 		require.Equal(t, before, processCount(t, from))
 	})
 }

@@ -43,14 +43,14 @@ type job struct {
 }
 
 func jobs() [jobCount]job {
-	return [...]job{watchJob(), scanJob(), sampleJob(), restartsJob(), ownersJob(), goEndingJob()}
+	return [...]job{watchJob(), scanJob(), sampleJob(), restartsJob(), ownersJob(), goEndingJob(), shutdownJob()}
 }
 
 // These are positions in the result of jobs.
 const (
 	watchIndex    = 0
 	restartsIndex = 3
-	jobCount      = 6
+	jobCount      = 7
 )
 
 // jobState is the state of a job on one node.

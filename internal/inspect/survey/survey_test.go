@@ -159,7 +159,7 @@ func TestExpensiveJobsDoNotRunOnHealthyNode(t *testing.T) {
 	}
 	s.mu.Unlock()
 	s.running.Wait()
-	require.Equal(t, []bool{true, true, true, false, false, false}, running, "watch, scan, sample, restarts, owners, Go")
+	require.Equal(t, []bool{true, true, true, false, false, false, true}, running, "watch, scan, sample, restarts, owners, Go, shutdown")
 }
 
 func TestQueriesWithoutDataAreMarkedFailedOrSkipped(t *testing.T) {

@@ -67,17 +67,23 @@ func (n *member) scaledInterval(usual time.Duration) time.Duration {
 	return usual * time.Duration(max(min(n.processes(), maxScanned), manyProcesses)) / manyProcesses
 }
 
-// monitorShutdown marks a connected node as stopped if it shuts down before stop is called. It is a fallback for OTP 29,
-// which may close its connections before watch.erl can report the shutdown. A monitor still fires, because the VM itself
-// sends the signal. A monitor can't tell a clean shutdown from a failed application, so watch.erl takes precedence.
-func (s *Survey) monitorShutdown(ctx context.Context, name string) (stop func()) {
-	ctx, stop = context.WithCancel(ctx)
-	s.running.Go(func() { // exits when stop is called
-		if s.awaitExit(ctx, gen.ProcessID{Name: "kernel_safe_sup", Node: gen.Atom(name)}) == "shutdown" {
-			s.with(name, func(n *member) { n.Ending = cmp.Or(n.Ending, health.Stopped) })
-		}
-	})
-	return stop
+// shutdownJob marks a connected node as stopped when it shuts down. It is a fallback for the moments between two runs of
+// watch.erl, and for OTP 29, which may close its connections before watch.erl can report the shutdown. A monitor still
+// fires, because the VM itself sends the signal. A monitor can't tell a clean shutdown from a failed application, so
+// watch.erl takes precedence.
+func shutdownJob() job {
+	return job{
+		next: func(*member) (time.Duration, bool) { return pulseInterval, false },
+		run: func(ctx context.Context, s *Survey, n member) (store func(*member), err error) {
+			supervisor := gen.ProcessID{Name: "kernel_safe_sup", Node: gen.Atom(n.Name)}
+			hasStopped := s.cfg.Seed == "" && s.awaitExit(ctx, supervisor) == "shutdown"
+			return func(n *member) {
+				if hasStopped {
+					n.Ending = cmp.Or(n.Ending, health.Stopped)
+				}
+			}, nil
+		},
+	}
 }
 
 // watchJob counts the errors that a node logs, and detects why the node terminates. It runs continuously.
@@ -101,10 +107,6 @@ func watch(ctx context.Context, s *Survey, n member) (store func(*member), err e
 	if isFirst {
 		found.window = s.firstWindow(ctx)
 		found.windows = 1
-	}
-	if s.cfg.Seed == "" {
-		stop := s.monitorShutdown(ctx, n.Name)
-		defer stop()
 	}
 	variables := map[string]any{
 		"Trace":    !s.cfg.NoTrace,
