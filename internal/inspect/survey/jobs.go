@@ -30,8 +30,9 @@ var (
 
 // A job periodically runs an Erlang program on each Erlang node. Jobs don't wait for each other.
 type job struct {
-	queries []health.Query // the queries whose results it provides
-	isForGo bool           // the job monitors Go nodes instead
+	queries  []health.Query // the queries whose results it provides
+	isForGo  bool           // the job monitors Go nodes instead
+	isDirect bool           // the job needs a connection to the node, so it doesn't run in a survey with a seed
 
 	// next returns the interval between the starts of two runs. It also reports whether the next run is needed to complete
 	// the first assessment of the node's health. The caller holds the lock.
@@ -64,7 +65,7 @@ type jobState struct {
 func (s *Survey) dispatch(ctx context.Context, n *member) {
 	for i, j := range jobs() {
 		p := &n.jobs[i]
-		if p.running || !j.appliesTo(n) {
+		if p.running || !j.appliesTo(n) || j.isDirect && s.cfg.Seed != "" {
 			continue
 		}
 		var interval time.Duration

@@ -73,10 +73,11 @@ func (n *member) scaledInterval(usual time.Duration) time.Duration {
 // watch.erl takes precedence.
 func shutdownJob() job {
 	return job{
-		next: func(*member) (time.Duration, bool) { return pulseInterval, false },
+		isDirect: true,
+		next:     func(*member) (time.Duration, bool) { return pulseInterval, false },
 		run: func(ctx context.Context, s *Survey, n member) (store func(*member), err error) {
 			supervisor := gen.ProcessID{Name: "kernel_safe_sup", Node: gen.Atom(n.Name)}
-			hasStopped := s.cfg.Seed == "" && s.awaitExit(ctx, supervisor) == "shutdown"
+			hasStopped := s.awaitExit(ctx, supervisor) == "shutdown"
 			return func(n *member) {
 				if hasStopped {
 					n.Ending = cmp.Or(n.Ending, health.Stopped)
