@@ -104,7 +104,8 @@ func (v *view) add(m member) delegate.Verdict {
 	return delegate.Done
 }
 
-// isRival reports whether pid stands in the way of a registration. A node lists a local process for a moment after its exit.
+// isRival reports whether pid, the listed owner of a name, prevents registration i. One of our own processes does so only
+// while it is alive, because an Erlang node still lists it for a moment after it has exited.
 func (v *view) isRival(i int, pid gen.PID) bool {
 	own := v.registrations[i].pid
 	if pid.Node != own.Node || pid.Creation != own.Creation {

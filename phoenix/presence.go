@@ -15,10 +15,10 @@ import (
 	"gonode/node"
 )
 
-// Presence represents an application's Phoenix.Presence. Its methods are safe for concurrent use, and call the Presence
-// module on the node that has been connected longest, of those that run it and respond. A hidden node has a Presence of
-// its own, so it is used only while no visible node runs one. If there is no node at all, Track waits for one, and List
-// returns an error that wraps [ErrNoNodes].
+// Presence represents an application's Phoenix.Presence. Its methods are safe for concurrent use. They call the Presence
+// module on the longest-connected node that runs it and responds. A hidden node has a Presence of its own, so it is used
+// only while no visible node runs one. If there is no node at all, Track waits for one, and List returns an error that
+// wraps [ErrNoNodes].
 type Presence struct {
 	app    *App
 	module string

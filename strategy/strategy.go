@@ -204,9 +204,10 @@ type Source struct {
 	// Cluster names the cluster that the discovered nodes belong to. If empty, it is Name, so that each source
 	// has a cluster of its own. The nodes of sources that share a cluster should all be connected to each
 	// other, and inspection reports a gap if they aren't. If Reconfigure separates the sources, inspection
-	// still expects that of the nodes that it has already seen.
+	// still expects the nodes that it has already seen to be connected.
 	//
-	// Those of the sources that set Form are formed together, and the Exclude patterns of each apply to all.
+	// Sources that share a cluster and set Form are formed together, and the Exclude patterns of each apply
+	// to all of them.
 	// The status of each one counts the members of the whole cluster, but only the first reports its joins
 	// and the nodes that can't connect.
 	Cluster string

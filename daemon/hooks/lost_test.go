@@ -19,7 +19,7 @@ import (
 	"gonode/events"
 )
 
-// forgettableConn discards what is written to it once it is forgotten, as a firewall does.
+// forgettableConn can silently discard writes, like a connection that a firewall has dropped from its table.
 type forgettableConn struct {
 	net.Conn
 	forgotten *atomic.Bool

@@ -26,8 +26,8 @@ type fieldEdit struct {
 	isAppend bool // value holds the items that were added to a list, so a reload can still change the other items
 }
 
-// watchFields pairs the fields of sources with those of twins, which were created from the same configuration. It leaves
-// out the fields that differ already, as functions always do.
+// watchFields pairs each field of sources with the same field of twins, a second set of sources created from the same
+// configuration. It skips fields whose values already differ, which is always the case for functions.
 func watchFields(sources, twins []strategy.Source) []watchedField {
 	var watched []watchedField
 	for i, s := range sources {

@@ -13,8 +13,8 @@ import (
 	"gonode/node"
 )
 
-// TestSearch describes nodes by their names, in the order in which they have connected. A node can be hidden, hung, slow,
-// a Go node, or late to connect. The search ends at a node that has what it is looking for.
+// Each case lists nodes in the order in which they connected. A node's name says whether it is hidden, hung, slow, a Go
+// node, or late to connect. The search ends at the first node that has the wanted item.
 func TestSearch(t *testing.T) {
 	tests := []struct {
 		name, nodes string

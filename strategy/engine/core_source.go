@@ -340,7 +340,8 @@ func (c *core) updateWants(s *source, found map[string][]strategy.Node, err erro
 	return kept
 }
 
-// replaceWants replaces the wants that s has for t with the entries of a new result. See apply for those that it keeps.
+// replaceWants updates t.wants with the entries of a new result from s. If the result is suspect or may be incomplete,
+// entries that it lacks are kept and marked as missing; see apply.
 func (t *target) replaceWants(s *source, entries []strategy.Node, err error) {
 	before := t.wants
 	t.wants = nil

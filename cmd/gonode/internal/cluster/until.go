@@ -120,8 +120,8 @@ func (c *tracker) check() bool {
 	return c.met.Load()
 }
 
-// sync handles the end of the list of members. If the watched node has restarted, it may not have reconnected to all of
-// them yet. Otherwise, those that are missing have gone down, and their events were lost. The caller holds mu.
+// sync handles the end of the list of members. Known members that aren't in the list count as down. If the watched node
+// has restarted, they first get rejoinTime to reconnect. The caller holds mu.
 func (c *tracker) sync(eventID string) {
 	c.synced = true
 	creation, _, _ := strings.Cut(eventID, "-")
