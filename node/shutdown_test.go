@@ -126,14 +126,15 @@ func shutDownUnderLoad(t *testing.T, random *rand.Rand) {
 					for n.Runtime().IsAlive() {
 						p, err := elixir.Node.Mailbox("")
 						assert.NoError(t, err)
-						j := &job{kind: kind, duration: upTo(r, 60), sent: time.Now()}
+						// No duration is 0, which can crash the race detector of Go 1.26 (go.dev/issue/78156).
+						j := &job{kind: kind, duration: time.Millisecond + upTo(r, 60), sent: time.Now()}
 						if kind != "cast" && workers > 2 && r.IntN(4) == 0 {
 							j.duration *= 30 // outlasts the fixed waits of a shutdown
 						}
 						j.err = clients[kind](p, js.add(j))
 						j.returned = time.Now()
 						time.Sleep(time.Millisecond + upTo(r, 50))
-						time.AfterFunc(upTo(r, 300), p.Close) // its monitors and links overlap with later ones
+						time.AfterFunc(time.Millisecond+upTo(r, 300), p.Close) // its monitors and links overlap with later ones
 					}
 				})
 			}

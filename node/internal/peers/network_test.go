@@ -18,6 +18,7 @@ import (
 
 	"gonode/dist"
 	"gonode/etf"
+	"gonode/internal/util/pace"
 	"gonode/node/internal/peers"
 )
 
@@ -90,9 +91,8 @@ func (n *node) dial(ctx context.Context, name gen.Atom, shake func(net.Conn) err
 	n.mu.Lock()
 	n.dials++
 	n.mu.Unlock()
-	select {
-	case <-time.After(n.dialTime):
-	case <-ctx.Done():
+	// With Go 1.26, timers that are due at once can crash the race detector (go.dev/issue/78156).
+	if n.dialTime > 0 && !pace.Sleep(ctx, n.dialTime) {
 		return ctx.Err()
 	}
 	peer := n.network.find(name)
