@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"ergo.services/ergo/gen"
+
+	"gonode/internal/util/blocking"
 )
 
 // Conn is a connection to another node after the handshake. Create it with NewConn, then call Serve. Only the handler
@@ -232,6 +234,7 @@ func (c *Conn) await(ctx context.Context, hasRoom func() bool) error {
 		}
 		room := c.room
 		c.mu.Unlock()
+		blocking.Begin(ctx)
 		select {
 		case <-room:
 			c.mu.Lock()

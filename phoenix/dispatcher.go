@@ -10,6 +10,7 @@ import (
 	"ergo.services/ergo/gen"
 
 	"gonode/etf"
+	"gonode/internal/util/blocking"
 	"gonode/node"
 )
 
@@ -35,6 +36,7 @@ func (ps *PubSub) toSubscribers(ctx context.Context, worker gen.PID) (gen.Atom, 
 	select {
 	case <-d.ready:
 	default: // a separate select, so that a canceled ctx causes an error only if we have to wait
+		blocking.Begin(ctx)
 		select {
 		case <-d.ready:
 		case <-ctx.Done():

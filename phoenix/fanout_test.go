@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/etf"
+	"gonode/internal/util/blocking"
 	"gonode/node"
 	"gonode/node/nodetest"
 )
@@ -29,11 +30,40 @@ func TestWaitingWorkersDelayNoOthers(t *testing.T) {
 				if slow&(1<<worker.ID) == 0 {
 					return nil
 				}
+				blocking.Begin(ctx)
 				<-ctx.Done()
 				return ctx.Err()
 			})
 			require.ErrorIs(t, err, context.DeadlineExceeded)
 			require.EqualValues(t, len(workers), prompt.Load())
+		})
+	}
+}
+
+// A broadcast waits first for the hung node's default dispatcher, and later for room in its send queue.
+func TestHungNodeDelaysNoBroadcastToOthers(t *testing.T) {
+	for range 20 { // the nodes have no fixed order
+		synctest.Test(t, func(t *testing.T) {
+			n := nodetest.Start(t, func(c *node.Config) { c.SendLimit = 64 << 10 })
+			ps := open(t, n).PubSub("MyApp.PubSub")
+			var subscriptions []*Subscription
+			peers := []*nodetest.Peer{nodetest.NewPeer(t, n), nodetest.NewPeer(t, n)}
+			for _, peer := range peers {
+				subscriptions = append(subscriptions, open(t, peer.Node).PubSub("MyApp.PubSub").Subscribe(t.Context(), "room"))
+			}
+			synctest.Wait()
+			peers[0].Suspend()
+			defer peers[0].Resume()
+
+			for err := error(nil); err == nil; {
+				began := time.Now()
+				result := make(chan error)
+				go func() { result <- ps.Broadcast(waiting(t), "room", strings.Repeat("x", 100_000)) }()
+				_, err = subscriptions[1].Next(waiting(t))
+				require.NoError(t, err)
+				require.Zero(t, time.Since(began))
+				err = <-result
+			}
 		})
 	}
 }

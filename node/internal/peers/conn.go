@@ -12,6 +12,7 @@ import (
 
 	"gonode/dist"
 	"gonode/etf"
+	"gonode/internal/util/blocking"
 )
 
 // Conn is a connection to a peer. It exists from the moment a local process needs it until it is closed or the attempt
@@ -229,6 +230,7 @@ func (c *Conn) SendEncoded(ctx context.Context, sig *dist.Signal, waits func(siz
 		case !full:
 			return err
 		}
+		blocking.Begin(ctx)
 		select {
 		case <-c.ready:
 		case <-ctx.Done():

@@ -12,6 +12,7 @@ import (
 
 	"gonode/dist"
 	"gonode/etf"
+	"gonode/internal/util/blocking"
 	"gonode/node/internal/peers"
 )
 
@@ -51,7 +52,10 @@ func TestSendLimitAppliesWhileDialing(t *testing.T) {
 		require.ErrorIs(t, c.Post(a.message("b@h", "three")), gen.ErrProcessMailboxFull)
 		short, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		require.ErrorIs(t, c.Send(short, a.message("b@h", "four")), context.DeadlineExceeded)
+		announced := false
+		notifying := blocking.Notify(short, func() { announced = true })
+		require.ErrorIs(t, c.Send(notifying, a.message("b@h", "four")), context.DeadlineExceeded)
+		require.True(t, announced)
 		require.ErrorIs(t, c.Send(short, a.message("b@h", "five")), context.DeadlineExceeded)
 		require.NoError(t, c.Send(t.Context(), a.message("b@h", "six")))
 		require.Equal(t, "a@h is up, one from a@h, two from a@h, six from a@h", b.takeEvents())
