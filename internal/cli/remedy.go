@@ -37,7 +37,7 @@ func (a *App) describe(err error) (line, hint string) {
 	line, hint = advice.Split(err)
 	if e, ok := errors.AsType[dist.NameError](err); ok && a.hasFlag("name") {
 		if name, cause := e.SuggestedName(); name != "" {
-			line = strings.Replace(line, e.Error(), cause, 1)
+			line = advice.WithCause(line, e, cause)
 			hint = "use --name " + name
 		}
 	}

@@ -21,8 +21,13 @@ func Split(err error) (cause, remedy string) {
 		return err.Error(), ""
 	}
 	cause, remedy = inner.Advice()
-	// fmt.Errorf has already copied the inner text, so the context is only available as the text around it.
-	return strings.Replace(err.Error(), inner.Error(), cause, 1), remedy
+	return WithCause(err.Error(), inner, cause), remedy
+}
+
+// WithCause returns the text of an error, with cause in place of the text of inner, which that error wraps. fmt.Errorf copies
+// the inner text, so the context is only available as the text around it.
+func WithCause(text string, inner error, cause string) string {
+	return strings.Replace(text, inner.Error(), cause, 1)
 }
 
 // Add adds a remedy to err. If err already has one, that one comes first.
