@@ -178,8 +178,7 @@ func (c *core) checkFailed(t *target, err error, now time.Time) {
 	t.next = now
 }
 
-// reviewAliases is called when t has come up. It schedules a check of the names under which t is listed, except for those at
-// whose address the engine has just connected.
+// reviewAliases is called when t has come up. It schedules a check of the names under which t is listed.
 func (c *core) reviewAliases(t *target, now time.Time) {
 	for _, w := range t.wants {
 		if w.Listed == "" {
@@ -189,11 +188,6 @@ func (c *core) reviewAliases(t *target, now time.Time) {
 		listed.alias.failures = 0
 		listed.backoff = 0
 		listed.next = now
-		wasDialed := t.dialing && t.via != ViaPeer && t.dial.address == c.address(t.name)
-		if wasDialed && w.Address != "" && w.Address == t.dial.address {
-			listed.alias.address = w.Address
-			listed.alias.connection = t.since
-		}
 	}
 }
 
