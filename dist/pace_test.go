@@ -74,6 +74,39 @@ func TestPeerWithShorterTickTimeIsNeverKeptWaiting(t *testing.T) {
 	}
 }
 
+// A busy peer skips its ticks, so the time between two of them says nothing about its tick time.
+func TestBusyPeerWithShorterTickTimeKeepsGettingTicks(t *testing.T) {
+	const tickTime = 4 * time.Second
+	bubble(t, Config{TickTime: time.Minute}, func(a *served, peer net.Conn) {
+		discard(peer)
+		h := newHalf(t, Visible, Config{})
+		var written uint64
+		var heard time.Time
+		for i := range 400 { // ten steps for each of the peer's tick intervals
+			time.Sleep(tickTime / 40)
+			if i%10 == 0 {
+				if isIdle := i < 30 || i == 250; isIdle {
+					h.out.addTick()
+				} else {
+					require.NoError(t, h.add(message(1, 2, 0)))
+				}
+				_, err := peer.Write(h.wire())
+				require.NoError(t, err)
+			}
+			if i%70 == 51 {
+				require.NoError(t, a.Send(ctx, message(1, 2, 0)))
+			}
+			synctest.Wait()
+			if now := a.Stats().BytesOut; now > written {
+				written, heard = now, time.Now()
+			}
+			if i >= 30 {
+				require.Less(t, time.Since(heard), tickTime*3/4, "step %d", i)
+			}
+		}
+	})
+}
+
 func TestLongerTickTimeDoesNotMakeTicksRarer(t *testing.T) {
 	bubble(t, Config{TickTime: time.Minute}, func(a *served, peer net.Conn) {
 		discard(peer)

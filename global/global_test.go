@@ -138,12 +138,14 @@ func TestLocalProcessCannotTakeNameDuringReconnect(t *testing.T) {
 		n := nodetest.Start(t)
 		var cluster fakeCluster
 		_, peer := cluster.connect(t, n)
+		other := nodetest.NewPeer(t, n)
 		owner, rival := newProcess(t, n), newProcess(t, n)
 		require.NoError(t, Register(t.Context(), n, "geo", owner.PID()))
 		time.Sleep(settleTime)
 		peer.Disconnect()
 		time.Sleep(settleTime)
-		peer.Delay(time.Millisecond) // so that Register looks before the name is restored
+		other.Suspend() // delays the restoring of the name, but not Register
+		defer other.Resume()
 		peer.Reconnect()
 		require.ErrorIs(t, Register(t.Context(), n, "geo", rival.PID()), gen.ErrTaken)
 

@@ -1,7 +1,11 @@
 package node
 
 import (
+	"errors"
+	"io"
+	"net"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -26,6 +30,61 @@ func TestConnectedNodeWithShortNameIsRecognizedAtItsAddress(t *testing.T) {
 	d := next[events.Decision](t, decisions)
 	require.Equal(t, engine.KindRenamed, d.Kind, d.Reason)
 	require.Equal(t, before, n.Nodes()[0].ConnectionID)
+}
+
+// A node with net_kernel:allow would log each probe as an error.
+func TestAliasAtAddressOfConnectionIsConfirmedWithoutProbe(t *testing.T) {
+	t.Parallel()
+	const listed, own = "shop@10.0.0.6", "shop@web2.test"
+	var book addressBook
+	n := book.start(t, "go@ops.test", nil)
+	shop := book.start(t, own, []string{listed})
+	require.NoError(t, n.Connect(testContext(t), own))
+	require.NoError(t, shop.listener.Close())
+
+	_, confirmed := errors.AsType[*engine.OwnNameError](n.checkAlias(testContext(t), listed, own))
+	require.True(t, confirmed)
+}
+
+// The node is connected at another of its addresses, and accepts only the real name of the local node.
+func TestAliasOfNodeThatRefusesProbesIsConfirmed(t *testing.T) {
+	t.Parallel()
+	const listed, own = "shop@10.0.0.6", "shop@web2.test"
+	var book addressBook
+	n := book.start(t, "go@ops.test", nil)
+	book.start(t, own, nil)
+	require.NoError(t, n.Connect(testContext(t), own))
+
+	picky, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer picky.Close()
+	go func() { // exits when picky is closed
+		for _, status := range []string{"snot_allowed", "salive"} {
+			conn, err := picky.Accept()
+			if err != nil {
+				return
+			}
+			defer conn.Close()
+			_, _ = conn.Write(append([]byte{0, byte(len(status))}, status...))
+			_, _ = io.Copy(io.Discard, conn)
+		}
+	}()
+	book.Store(listed, picky.Addr().String())
+	confirmed, ok := errors.AsType[*engine.OwnNameError](n.checkAlias(testContext(t), listed, own))
+	require.True(t, ok)
+	require.Equal(t, own, confirmed.Name)
+}
+
+// The handshake that follows a successful probe would take as long again.
+func TestProbeReportsFrozenNode(t *testing.T) {
+	t.Parallel()
+	frozen, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer frozen.Close()
+	var book addressBook
+	book.Store("shop@10.0.0.6", frozen.Addr().String())
+	n := book.start(t, "go@ops.test", nil, func(cfg *Config) { cfg.SetupTime = 100 * time.Millisecond })
+	require.Error(t, n.probeName(t.Context(), "shop@10.0.0.6"))
 }
 
 // A peer that uses net_kernel:allow refuses probes, so its connection is the only evidence.

@@ -216,3 +216,45 @@ func TestCallToActorWithFullMailboxFailsAtOnce(t *testing.T) {
 	require.ErrorContains(t, b.Call(testContext(t), to, 3, etf.OK(nil)), "overloaded")
 	require.EqualValues(t, 1, a.Stats().MailboxFull)
 }
+
+func TestStopReachesActorWithFullMailbox(t *testing.T) {
+	t.Parallel()
+	a, b := twoNodes(t)
+	busy := &busyActor{begun: make(chan struct{}, 2), proceed: make(chan struct{})}
+	pid, err := a.Runtime().Spawn(func() gen.ProcessBehavior { return busy }, gen.ProcessOptions{MailboxSize: 1})
+	require.NoError(t, err)
+	operator, err := b.Mailbox("")
+	require.NoError(t, err)
+	ctx := testContext(t)
+	_, err = operator.Monitor(ctx, pid)
+	require.NoError(t, err)
+	require.NoError(t, operator.Send(ctx, pid, 1))
+	receive(t, busy.begun)
+	require.NoError(t, operator.Send(ctx, pid, 2))
+
+	terminate := etf.Tuple{gen.Atom("terminate"), gen.Atom("normal")}
+	require.NoError(t, operator.Send(ctx, pid, etf.Tuple{gen.Atom("system"), etf.Tuple{operator.PID(), 1}, terminate}))
+	_, err = b.Ping(ctx, a.Name()) // shows that the request has arrived
+	require.NoError(t, err)
+	close(busy.proceed)
+	for isDown := false; !isDown; {
+		m, err := operator.Receive(ctx)
+		require.NoError(t, err)
+		_, isDown = m.Body.(Down)
+	}
+}
+
+func TestCallThroughRexIsOverWhenItsReplyArrives(t *testing.T) {
+	t.Parallel()
+	port := freeport.Get()
+	n := start(t, "a@127.0.0.1", port, func(c *Config) { c.MaxCalls = 1 })
+	require.NoError(t, n.Export("m", "f", func() int { return 7 }))
+	caller := start(t, "b@127.0.0.1", port, func(c *Config) { c.MeshInterval = -1 })
+	rex := gen.ProcessID{Name: "rex", Node: n.name}
+	request := etf.Tuple{gen.Atom("call"), gen.Atom("m"), gen.Atom("f"), etf.List{}, gen.Atom("user")}
+	for range 2000 {
+		var result any
+		require.NoError(t, caller.Call(t.Context(), rex, request, &result))
+		require.EqualValues(t, 7, result)
+	}
+}

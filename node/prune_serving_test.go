@@ -26,6 +26,12 @@ func TestPruningWaitsForCallsFromNode(t *testing.T) {
 				time.Sleep(time.Second)
 			}
 		},
+		"short calls to a mailbox": func(t *testing.T, caller *node.Node, service gen.ProcessID) {
+			for range busyFor / time.Second {
+				require.NoError(t, caller.Call(t.Context(), gen.ProcessID{Name: "box", Node: service.Node}, 0, new(any)))
+				time.Sleep(time.Second)
+			}
+		},
 		"long call": func(t *testing.T, caller *node.Node, service gen.ProcessID) {
 			ctx, cancel := context.WithTimeout(t.Context(), 2*busyFor)
 			defer cancel()
@@ -53,6 +59,13 @@ func TestPruningWaitsForCallsFromNode(t *testing.T) {
 				items := func() iter.Seq[int] { return func(yield func(int) bool) { yield(1) } }
 				require.NoError(t, node.ServeMethods(n, "work", node.Methods{"sleep(time)": sleep, "items": items}))
 				require.NoError(t, n.Export("work", "sleep", sleep))
+				box, err := n.Mailbox("box")
+				require.NoError(t, err)
+				go func() { // exits when the node stops
+					for m, err := box.Receive(context.Background()); err == nil; m, err = box.Receive(context.Background()) {
+						_ = m.Body.(*node.Request).Reply(0)
+					}
+				}()
 				list := strategy.Func(func(ctx context.Context, out chan<- strategy.Set) error {
 					return strategy.Send(ctx, out, strategy.Set{Nodes: strategy.Nodes("list", caller.Name())})
 				})

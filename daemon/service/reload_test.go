@@ -4,6 +4,7 @@ package service
 
 import (
 	"context"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -77,13 +78,20 @@ func TestReloadAppliesWhileWaitingForMembers(t *testing.T) {
 	serve := func(_ context.Context, n *node.Node) error {
 		return node.ServeMethods(n, "prices", node.Methods{"get": func() {}})
 	}
-	r := runProgram(t, waiting+"min_members: 1", Program{Start: serve})
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	require.NoError(t, err)
+	t.Cleanup(func() { log.Close() })
+	logToFile := func(cfg *node.Config) { cfg.Logger = slog.New(slog.NewTextHandler(log, nil)) }
+	r := runProgram(t, waiting+"min_members: 1", Program{Start: serve, Configure: logToFile})
 	r.notified("waiting for other nodes")
 
 	// The permission is correct, although its function hasn't been exported yet.
 	r.configure(waiting + "min_members: 1\ntopologies: {a: named}\npermissions: [{functions: [prices:get]}]")
 	hangUp(t)
 	require.Contains(t, r.sources(2), "for-go@127.0.0.1")
+	logged, err := os.ReadFile(log.Name())
+	require.NoError(t, err)
+	require.NotContains(t, string(logged), "prices:get")
 
 	r.configure(waiting + "min_members: 0")
 	hangUp(t)
