@@ -42,16 +42,18 @@ func TestQueriesStayWithinMemoryBudget(t *testing.T) {
 func TestBinaryWithManyReferencesIsCountedOnce(t *testing.T) {
 	needs.Long(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
-		shop := c.Beam("shop")
-		harness.Eval(t, shop, "ok", `Text = binary:copy(<<0>>, 100000), Copies = lists:duplicate(50000, Text), Test = self(),
+		for name, args := range map[string][]string{"shop": nil, "uncounted": {"+Mea", "min"}} {
+			shop := c.Beam(name, func(o *beam.Options) { o.Args = args })
+			harness.Eval(t, shop, "ok", `Text = binary:copy(<<0>>, 100000), Copies = lists:duplicate(50000, Text), Test = self(),
 			register(index, spawn(fun() -> garbage_collect(), Test ! ready, timer:sleep(infinity), Copies end)),
 			receive ready -> ok end`)
-		s := survey.New(survey.Config{Node: c.GoNode("inspector", harness.Quietly), Seed: shop.Name(), NoTrace: true})
-		s.Examine(t.Context())
-		inside, err := s.Inside(t.Context(), shop.Name())
-		require.NoError(t, err)
-		require.Equal(t, "index", inside.Largest[0].Name)
-		require.Less(t, inside.Largest[0].Binaries, int64(100e6))
+			s := survey.New(survey.Config{Node: c.GoNode("inspector_"+name, harness.Quietly), Seed: shop.Name(), NoTrace: true})
+			s.Examine(t.Context())
+			inside, err := s.Inside(t.Context(), shop.Name())
+			require.NoError(t, err)
+			require.Equal(t, "index", inside.Largest[0].Name)
+			require.Less(t, inside.Largest[0].Binaries, int64(100e6))
+		}
 	})
 }
 

@@ -31,7 +31,7 @@
 //     those with more than 100 children. Restarts are "not checked" if one of those has restarted a child, or if a supervisor is
 //     busy or has a large heap. Examine counts restarts for at most 10 seconds.
 //   - If both a process and its binaries exceed an eighth of a query's memory budget, the binaries that it shares with others
-//     are counted in full, up to the size of all binaries.
+//     are counted in full, up to the size of all binaries if the node knows that.
 //     If a process has too many monitors to list, the process that it is calling isn't found.
 //   - If more than 1,000 processes wait in the same function, only 1,000 are examined. Counts of waiting and blocked
 //     processes are then lower bounds.
@@ -39,7 +39,7 @@
 //   - Go nodes are only checked for services that hang or are too slow, and for load, settings and clocks.
 //   - A busy node on OTP 29 may disconnect before it has reported why it is exiting. With a Config.Seed, a clean shutdown
 //     then looks like a crash. Without one, a failed application looks like a clean shutdown. The same holds on any release
-//     for a node that exits while its errors aren't being watched, as after failed queries.
+//     for a node that responds, but exits while its errors aren't being watched, as after failed queries.
 //   - A clean shutdown of a Go node looks like a crash if it neither uses package daemon nor has the process cluster_events.
 //   - A node that crashes before it has loaded an application looks like a remote shell, unless discovery lists it by name,
 //     or it has the same role as a member.

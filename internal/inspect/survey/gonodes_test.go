@@ -205,6 +205,16 @@ func TestNothingRemainsOfNodesThatHaveLeft(t *testing.T) {
 }
 
 func TestShutdownIsNoticedBetweenRunsOfWatch(t *testing.T) {
+	require.Equal(t, health.Stopped, endingAfterShutdown(t, func(*member) {}))
+}
+
+// An overloaded node often stops because an application has failed.
+func TestShutdownOfSilentNodeIsNotTakenForClean(t *testing.T) {
+	require.Empty(t, endingAfterShutdown(t, func(n *member) { n.recordSilence(time.Now(), time.Now()) }))
+}
+
+// endingAfterShutdown starts the jobs of a member, calls change, and shuts the member down.
+func endingAfterShutdown(t *testing.T, change func(*member)) (ending health.Ending) {
 	synctest.Test(t, func(t *testing.T) {
 		from, shop := nodetest.Start(t), nodetest.Start(t) // shop can't run watch.erl, so each run ends at once
 		supervisor, err := shop.Mailbox("kernel_safe_sup")
@@ -219,11 +229,13 @@ func TestShutdownIsNoticedBetweenRunsOfWatch(t *testing.T) {
 		s.mu.Unlock()
 		synctest.Wait()
 
+		s.with(n.Name, change)
 		supervisor.CloseWith(gen.TerminateReasonShutdown)
 		s.running.Wait()
-		require.Equal(t, health.Stopped, n.Ending)
+		ending = n.Ending
 		require.Equal(t, before, processCount(t, from))
 	})
+	return ending
 }
 
 // processCount returns the number of processes and mailboxes of a node, once the bubble is idle.

@@ -70,7 +70,7 @@ func (n *member) scaledInterval(usual time.Duration) time.Duration {
 // shutdownJob marks a connected node as stopped when it shuts down. It is a fallback for the moments between two runs of
 // watch.erl, and for OTP 29, which may close its connections before watch.erl can report the shutdown. A monitor still
 // fires, because the VM itself sends the signal. A monitor can't tell a clean shutdown from a failed application, so
-// watch.erl takes precedence.
+// watch.erl takes precedence, and the monitor doesn't count for a silent node, on which watch.erl isn't started.
 func shutdownJob() job {
 	return job{
 		isDirect: true,
@@ -79,7 +79,7 @@ func shutdownJob() job {
 			supervisor := gen.ProcessID{Name: "kernel_safe_sup", Node: gen.Atom(n.Name)}
 			hasStopped := s.awaitExit(ctx, supervisor) == "shutdown"
 			return func(n *member) {
-				if hasStopped {
+				if hasStopped && n.silentSince.IsZero() {
 					n.Ending = cmp.Or(n.Ending, health.Stopped)
 				}
 			}, nil

@@ -95,7 +95,8 @@ BinariesOf = fun
     (Pid, Memory) ->
         case SizeOfBinaries(Pid) of
             Size when Size =< Listable -> ShareOfBinaries(Pid);
-            Size when Size > AllBinaries, Memory =< Budget div 2 -> ShareOfBinaries(Pid);
+            Size when Memory =< Budget div 2, Size > AllBinaries orelse AllBinaries =:= infinity ->
+                ShareOfBinaries(Pid);
             Size -> min(Size, AllBinaries)
         end
 end,
