@@ -284,6 +284,26 @@ func TestNameThatWasGivenUpIsNotRestored(t *testing.T) {
 	}
 }
 
+// global drops a name if it is registered again after a split has released the lock.
+func TestNameThatOneConnectedNodeHasDroppedIsRestored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.Start(t)
+		var cluster fakeCluster
+		cluster.connect(t, n)
+		member, _ := cluster.connect(t, n)
+		pid := newProcess(t, n).PID()
+		require.NoError(t, Register(t.Context(), n, "geo", pid))
+		time.Sleep(settleTime)
+		cluster.mu.Lock()
+		clear(member.names)
+		cluster.mu.Unlock()
+
+		nodetest.NewPeer(t, n)
+		time.Sleep(settleTime)
+		require.Equal(t, pid, member.whereis("geo"))
+	})
+}
+
 // The node that stays connected sees the same as in a takeover.
 func TestNameThatDisconnectedNodeGaveAwayIsRestored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

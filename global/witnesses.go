@@ -6,19 +6,20 @@ import (
 	"ergo.services/ergo/gen"
 )
 
-// witnesses holds the nodes that have known a process by its name, each with the ID of its connection at that time. A
-// node drops the name of a living process by itself only when that connection fails. The map is never modified.
+// witnesses holds the nodes that have known a process by its name, each with the ID of its connection at that time. The
+// map is never modified.
 type witnesses map[string]uint64
 
-// isGivenUp reports whether the name has been taken away from pid on purpose: a witness is still connected, but no longer
-// lists pid.
+// isGivenUp reports whether the name has been taken away from pid on purpose: no member lists pid, although a
+// witness is still connected. One witness isn't enough, because a node also drops a name if it is told to register it again,
+// and a split has released the cluster's lock in the meantime.
 func (v *view) isGivenUp(i int, pid gen.PID, w witnesses) bool {
-	if v.isLostByDisconnect(i, w) {
+	if v.lists(i, pid) || v.isLostByDisconnect(i, w) {
 		return false
 	}
 	return slices.ContainsFunc(v.members, func(m member) bool {
 		id, ok := w[m.Name]
-		return ok && m.Owners[i] != pid && id == m.ConnectionID && v.isConnected(id)
+		return ok && id == m.ConnectionID && v.isConnected(id)
 	})
 }
 
