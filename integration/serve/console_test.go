@@ -93,6 +93,13 @@ func TestCallCommandPrintsRemoteOutput(t *testing.T) {
 		harness.Eval(t, a, "stop", "job ! stop")
 		harness.Eventually(t, "the job has finished", func() bool { return strings.Contains(a.Log(), "finished") })
 
+		// A function that keeps prompting ends with its command, because nobody is left to respond.
+		p = c.Gonode(`eval a@127.0.0.1 --timeout 10m 'register(prompt, self()), (fun P() -> io:get_line(""), timer:sleep(10), P() end)()'`)
+		harness.EvalWithin(t, a, "true", "is_pid(whereis(prompt))")
+		require.NoError(t, p.Cmd.Process.Kill())
+		p.Exits(-1)
+		harness.EvalWithin(t, a, "undefined", "whereis(prompt)")
+
 		// Ctrl-C ends a function at its next line of output.
 		p = c.Gonode(`eval a@127.0.0.1 --timeout 10m 'register(loop, self()), (fun P() -> io:format("tick~n"), timer:sleep(10), P() end)()'`)
 		harness.Eventually(t, "the loop prints", func() bool { return strings.Contains(p.Stderr.String(), "tick") })
