@@ -169,9 +169,9 @@ func (v *view) grant(i int, nodes []string) {
 	}
 }
 
-// lists reports whether any member lists pid as the owner of a name.
-func (v *view) lists(i int, pid gen.PID) bool {
-	return slices.ContainsFunc(v.members, func(m member) bool { return m.Owners[i] == pid })
+// isKnown reports whether any member knows the process by its name.
+func (v *view) isKnown(i int) bool {
+	return slices.ContainsFunc(v.members, func(m member) bool { return m.Owners[i] == v.registrations[i].pid })
 }
 
 // isSettled reports, after fill, whether all connected Erlang nodes know the process by its name.

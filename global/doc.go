@@ -10,8 +10,8 @@
 //
 // Each Erlang node connects to the Go node to monitor a registered process, and drops the name when that connection
 // fails. So whenever its connections change, the Go node checks its names on all nodes, and registers the missing ones
-// again. Only registering takes global's lock. If all nodes have lost a name although one has stayed connected, as after
-// global:unregister_name/1 or global:re_register_name/2, the Go node gives the name up.
+// again. Only registering takes global's lock. If a node that has stayed connected and its peers have lost a name, as
+// after global:unregister_name/1 or global:re_register_name/2, the Go node gives the name up.
 //
 // A Go node that is cut off alone is not told when another process takes its name, and its own process keeps running.
 // After it has reconnected, the other process keeps the name. The Go node checks every second whether the name is free,

@@ -284,6 +284,22 @@ func TestNameThatWasGivenUpIsNotRestored(t *testing.T) {
 	}
 }
 
+func TestNameThatOneOfTwoClustersHasUnregisteredIsNotRestored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.Start(t)
+		var first, second fakeCluster
+		member, _ := first.connect(t, n)
+		second.connect(t, n)
+		require.NoError(t, Register(t.Context(), n, "geo", newProcess(t, n).PID()))
+		time.Sleep(settleTime)
+		first.set("geo", gen.PID{})
+
+		nodetest.NewPeer(t, n)
+		time.Sleep(settleTime)
+		require.Zero(t, member.nameCount())
+	})
+}
+
 // global drops a name if it is registered again after a split has released the lock.
 func TestNameThatOneConnectedNodeHasDroppedIsRestored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

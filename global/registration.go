@@ -53,7 +53,7 @@ func (r *registration) begin(ctx context.Context, n *node.Node) error {
 	err = v.fill(ctx)
 	r.settled, r.witnesses = v.isSettled(0), v.witnesses(0, nil)
 	switch {
-	case v.lists(0, r.pid):
+	case v.isKnown(0):
 		return nil
 	case v.taken[0]:
 		return gen.ErrTaken

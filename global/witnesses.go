@@ -10,16 +10,23 @@ import (
 // map is never modified.
 type witnesses map[string]uint64
 
-// isGivenUp reports whether the name has been taken away from pid on purpose: no member lists pid, although a
-// witness is still connected. One witness isn't enough, because a node also drops a name if it is told to register it again,
-// and a split has released the cluster's lock in the meantime.
+// isGivenUp reports whether the name has been taken away from pid on purpose: a witness is still connected, but neither
+// it nor its peers list pid. The peers count because a node also drops a name if it is told to register it again after a split
+// has released the cluster's lock.
 func (v *view) isGivenUp(i int, pid gen.PID, w witnesses) bool {
-	if v.lists(i, pid) || v.isLostByDisconnect(i, w) {
+	if v.isLostByDisconnect(i, w) {
 		return false
 	}
 	return slices.ContainsFunc(v.members, func(m member) bool {
 		id, ok := w[m.Name]
-		return ok && id == m.ConnectionID && v.isConnected(id)
+		return ok && id == m.ConnectionID && v.isConnected(id) && !v.isListedAround(m, i, pid)
+	})
+}
+
+// isListedAround reports whether m, or a member that is connected to m, lists pid as the owner of a name.
+func (v *view) isListedAround(m member, i int, pid gen.PID) bool {
+	return slices.ContainsFunc(v.members, func(other member) bool {
+		return other.Owners[i] == pid && (other.Name == m.Name || slices.Contains(m.Nodes, other.Name))
 	})
 }
 
