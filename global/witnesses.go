@@ -11,8 +11,8 @@ import (
 type witnesses map[string]uint64
 
 // isGivenUp reports whether the name has been taken away from pid on purpose: a witness is still connected, but neither
-// it nor its peers list pid. The peers count because a node also drops a name if it is told to register it again after a split
-// has released the cluster's lock.
+// it nor its peers list pid. The witness alone isn't enough, because it may have dropped the name by accident. That happens
+// if a split releases the cluster's lock while the name is being registered again.
 func (v *view) isGivenUp(i int, pid gen.PID, w witnesses) bool {
 	if v.isLostByDisconnect(i, w) {
 		return false

@@ -12,7 +12,7 @@ import (
 // fanOut calls send for each worker, and returns all errors. A call that has to wait doesn't delay the others.
 //
 // Most calls only queue a message, which takes less time than starting a goroutine. So they run one after the other, and a
-// new goroutine takes over the remaining workers only when a call is about to wait, which it announces with blocking.Begin.
+// new goroutine takes over the remaining workers only when a call is about to wait. The call announces that with blocking.Begin.
 func fanOut(ctx context.Context, workers []gen.PID, send func(context.Context, gen.PID) error) error {
 	switch len(workers) {
 	case 0:
