@@ -16,6 +16,7 @@ import (
 
 	"gonode/etf"
 	"gonode/integration/harness"
+	"gonode/integration/needs"
 	"gonode/node"
 )
 
@@ -139,23 +140,25 @@ func TestStreamFailsWhenOwnerExits(t *testing.T) {
 	})
 }
 
+// The test isn't parallel, because its 50 busy iterators delay every goroutine in the process by about 100 ms.
 func TestSlowReaderDelaysOnlyItsOwnStream(t *testing.T) {
-	harness.WithElixir(t, func(t *testing.T, c *harness.Cluster) {
-		n := c.GoNode("log", func(cfg *node.Config) { cfg.TickTime = 4 * time.Second })
-		var yielded atomic.Int64
-		ended := make(chan struct{}, 1000)
-		require.NoError(t, node.ServeMethods(n, "log", node.Methods{
-			"forever": func() iter.Seq[int] {
-				return func(yield func(int) bool) {
-					for i := 0; yield(i); i++ {
-						yielded.Add(1)
-					}
-					ended <- struct{}{}
+	needs.Elixir(t)
+	c := harness.NewCluster(t, "27")
+	n := c.GoNode("log", func(cfg *node.Config) { cfg.TickTime = 4 * time.Second })
+	var yielded atomic.Int64
+	ended := make(chan struct{}, 1000)
+	require.NoError(t, node.ServeMethods(n, "log", node.Methods{
+		"forever": func() iter.Seq[int] {
+			return func(yield func(int) bool) {
+				for i := 0; yield(i); i++ {
+					yielded.Add(1)
 				}
-			},
-			"ping": func() {},
-		}))
-		script, enter := c.Script(fmt.Sprintf(`
+				ended <- struct{}{}
+			}
+		},
+		"ping": func() {},
+	}))
+	script, enter := c.Script(fmt.Sprintf(`
 Code.compile_file(%q)
 Log.forever() |> Stream.each(fn _ -> Process.sleep(10) end) |> Enum.take(20)
 IO.puts("slow")
@@ -173,38 +176,41 @@ IO.puts("a short call took #{time} us")
 for _ <- 1..50, do: spawn(fn -> Enum.each(Log.forever(), & &1) end)
 IO.puts("reading")
 IO.gets("")`, writeClient(t, c, "log@log@127.0.0.1", "Log")))
-		script.Prints("^slow")
-		<-ended
-		require.Less(t, yielded.Load(), int64(2000), "how far the function has run ahead of 20 items")
-		enter()
-		script.Prints("reading")
-		harness.Eventually(t, "all streams are open", func() bool { return n.Stats().Services["log"].Running == 450 })
+	script.Prints("^slow")
+	<-ended
+	require.Less(t, yielded.Load(), int64(2000), "how far the function has run ahead of 20 items")
+	enter()
+	script.Prints("reading")
+	harness.Eventually(t, "all streams are open", func() bool { return n.Stats().Services["log"].Running == 450 })
 
-		harness.Suspend(t, script.Cmd.Process)
-		for range 450 {
-			<-ended
-		}
-		harness.Eventually(t, "nothing is left", func() bool { return n.Stats().Services["log"].Running == 0 })
-		require.NoError(t, script.Cmd.Process.Kill())
-	})
+	harness.Suspend(t, script.Cmd.Process)
+	for range 450 {
+		<-ended
+	}
+	harness.Eventually(t, "nothing is left", func() bool { return n.Stats().Services["log"].Running == 0 })
+	require.NoError(t, script.Cmd.Process.Kill())
 }
 
-// The node stops while two processes are reading. One stream is short, and the other is endless.
+// The node stops while two processes are reading. One stream ends soon after the drain has begun, and the other is endless.
 func TestShutdownFinishesShortStreamsAndInterruptsEndlessOnes(t *testing.T) {
 	harness.WithElixir(t, func(t *testing.T, c *harness.Cluster) {
 		n := c.GoNode("log")
-		require.NoError(t, node.ServeMethods(n, "log", node.Methods{"ticks(n)": func(n int) iter.Seq[int] {
+		ticks := func(count int) iter.Seq[int] {
 			return func(yield func(int) bool) {
-				for i := 1; i <= n && yield(i); i++ {
+				for i := 1; i <= count && yield(i); i++ {
 					time.Sleep(20 * time.Millisecond) // simulates work
+					for begin := time.Now(); n.Ready() == nil; {
+						harness.Pause(begin)
+					}
 				}
 			}
-		}}))
+		}
+		require.NoError(t, node.ServeMethods(n, "log", node.Methods{"ticks(count)": ticks}))
 		script, _ := c.Script(fmt.Sprintf(`
 Code.compile_file(%q)
 parent = self()
 read = fn n -> try do Log.ticks(n) |> Stream.each(&(&1 == 1 && send(parent, :first))) |> Enum.count() rescue e -> e end end
-short = Task.async(fn -> read.(60) end)
+short = Task.async(fn -> read.(3) end)
 endless = Task.async(fn -> read.(1_000_000_000) end)
 for _ <- 1..2 do
   receive do :first -> :ok end
@@ -212,9 +218,9 @@ end
 IO.puts("reading")
 IO.inspect({Task.await(short, 60_000), Task.await(endless, 60_000).message})`, writeClient(t, c, "log@log@127.0.0.1", "Log")))
 		script.Prints("^reading")
-		ctx, cancel := context.WithTimeout(t.Context(), 16*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), 32*time.Second) // streams get 6 seconds of that
 		defer cancel()
 		require.NoError(t, n.Shutdown(ctx))
-		script.Prints(`{60, "the node is leaving the cluster"}`)
+		script.Prints(`{3, "the node is leaving the cluster"}`)
 	})
 }
