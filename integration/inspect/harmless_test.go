@@ -39,6 +39,15 @@ func TestQueriesStayWithinMemoryBudget(t *testing.T) {
 	})
 }
 
+func TestQueryThatExceedsMemoryBudgetIsStopped(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		harness.Eval(t, c.Beam("shop"), "ok", "gonode_rabbit:load_greedy_check(), gonode_rabbit:start()")
+		_, notChecked := health.Checked(examine(c, "shop"))
+		require.Contains(t, notChecked, "the query needs too much of the node's memory")
+	})
+}
+
 func TestBinaryWithManyReferencesIsCountedOnce(t *testing.T) {
 	needs.Long(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
@@ -88,6 +97,42 @@ func TestServerInPlaceOfSupervisorGetsNoMessage(t *testing.T) {
 	})
 }
 
+// Before OTP 26.2, a supervisor is recognized by its backtrace, which has several lines for each frame of the stack.
+func TestDeepStackInPlaceOfSupervisorIsNotPrinted(t *testing.T) {
+	needs.Long(t)
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		shop := c.Beam("shop")
+		harness.Eval(t, shop, "ok", "gonode_inspected:run({gonode_inspected, recursive, []})")
+		growth := watchPeakMemory(t, shop)
+		examine(c, "shop")
+		require.Less(t, growth(), 35<<20)
+	})
+}
+
+func TestRestartsBelowHibernatingSupervisorAreCounted(t *testing.T) {
+	needs.Long(t)
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		shop := c.Beam("shop")
+		harness.Eval(t, shop, "ok", `logger:set_primary_config(level, none),
+			Repo = #{id => repo, start => {gonode_crashes, crasher, [100, closed]}},
+			Workers = #{id => workers, type => supervisor, start => {gonode_crashes, supervisor, [#{intensity => 1000}, [Repo]]}},
+			Arguments = [{local, top}, supervisor, {{local, top}, gonode_crashes, {#{}, [Workers]}}, [{hibernate_after, 0}]],
+			gonode_inspected:run({gen_server, start_link, Arguments})`)
+		requireFinding(c, "shop", "repo on shop has restarted ")
+	})
+}
+
+// A query could start a garbage collection in the supervisor, which would copy its heap.
+func TestSupervisorWithLargeHeapIsUnchecked(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		harness.Eval(t, c.Beam("shop"), "ok", `Start = {gonode_crashes, crasher, [infinity, lists:seq(1, 200000)]},
+			gonode_crashes:run(#{}, [#{id => index, start => Start}])`)
+		_, notChecked := health.Checked(examine(c, "shop"))
+		require.Contains(t, notChecked, "is too large to query")
+	})
+}
+
 func TestSupervisorThatIsSlowOnceIsUncheckedButNoProblem(t *testing.T) {
 	needs.Long(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
@@ -99,6 +144,20 @@ func TestSupervisorThatIsSlowOnceIsUncheckedButNoProblem(t *testing.T) {
 		_, notChecked := health.Checked(found)
 		require.Regexp(t, `restarts on shop \(the supervisor .* is busy\)`, notChecked)
 		require.Empty(t, report(health.Find(found)))
+	})
+}
+
+// The supervisor can't reply to the scan, but its stack shows the restart. It continues when the counter has asked too.
+func TestFailuresAfterLongRestartAreCounted(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		shop := c.Beam("shop")
+		harness.Eval(t, shop, "ok", `logger:set_primary_config(level, none),
+			gonode_crashes:run(#{intensity => 1000, period => 5}, [#{id => repo, start => {gonode_inspected, blocks_once, []}}])`)
+		harness.EvalWithin(t, shop, "true", `{Top, _} = application_master:get_child(application_controller:get_master(shop)),
+			{_, Workers, _, _} = lists:keyfind('Elixir.Shop.Workers', 1, supervisor:which_children(Top)),
+			lists:keymember(blocks_once, 2, element(2, process_info(Workers, current_stacktrace)))`)
+		require.Contains(t, report(health.Find(examine(c, "shop"))), "repo on shop has restarted ")
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"gonode/etf"
 	"gonode/integration/harness"
+	"gonode/integration/needs"
 	"gonode/node"
 )
 
@@ -112,5 +113,42 @@ func TestCallCommandPrintsRemoteOutput(t *testing.T) {
 		harness.Eventually(t, "the process has finished", func() bool { return strings.Contains(a.Log(), "printed all") })
 		harness.EvalWithin(t, a, "[]", "[F || {F, _} <- maps:get(filters, logger:get_primary_config()), lists:member($@, atom_to_list(F))]")
 		harness.RequireQuiet(t, a)
+	})
+}
+
+// The node has so many processes that more are spawned while the command's processes are being moved to the console.
+func TestProcessesSpawnedAsCommandEndsGetConsole(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		a := c.Beam("a")
+		harness.Eval(t, a, "ok", "lists:foreach(fun(_) -> spawn(timer, sleep, [infinity]) end, lists:seq(1, 20000))")
+		c.Gonode(`eval a@127.0.0.1 'Leader = group_leader(), register(leader, Leader), ` +
+			`Spawn = fun S() -> spawn(timer, sleep, [infinity]), timer:sleep(1), group_leader() =:= Leader andalso S() end, ` +
+			`spawn(Spawn), ok'`).Exits(0)
+		harness.EvalWithin(t, a, "undefined", "whereis(leader)")
+		harness.Eval(t, a, "[]", `[Pid || Pid <- processes(), {_, Leader} <- [process_info(Pid, group_leader)],
+			node(Leader) =:= node(), not is_process_alive(Leader)]`)
+	})
+}
+
+// A process that prints first looks up its group leader, and then sends the request. Here, the command ends in between.
+func TestProcessCanFinishPrintingAsCommandEnds(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		a := c.Beam("a")
+		c.Gonode(`eval a@127.0.0.1 'Leader = group_leader(), ` +
+			`spawn(fun() -> gonode_test:wait(fun() -> group_leader() =/= Leader end), io:format(Leader, "last words~n", []) end)'`).Exits(0)
+		harness.Eventually(t, "the output is on the console", func() bool { return strings.Contains(a.Log(), "last words") })
+		harness.RequireQuiet(t, a)
+	})
+}
+
+func TestCommandsWorkWhileLoggerIsStuck(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		harness.Eval(t, c.Beam("a"), "ok", "sys:suspend(logger)")
+		p := c.Gonode("call a@127.0.0.1 sys resume '[logger]'")
+		p.Exits(0)
+		require.Equal(t, "ok\n", p.Stdout.String())
 	})
 }
