@@ -1,7 +1,7 @@
 %% Applications and large amounts of data that inspection must neither disturb nor overlook.
 -module(gonode_inspected).
--export([run/1, server/1, recursive/0, sibling/0, blocks_on_restart/0, blocks_once/0, fill/0]).
--export([start/2, stop/1, init/1, handle_call/3, handle_cast/2]).
+-export([run/1, server/1, recursive/0, sibling/0, blocks_on_restart/0, blocks_once/1, run_pool/0, fill/0]).
+-export([last_in_pool/0, start/2, stop/1, init/1, handle_call/3, handle_cast/2]).
 
 %% Starts the application shop, whose top process is started by the given function.
 -spec run({module(), atom(), list()}) -> ok | {error, term()}.
@@ -42,19 +42,57 @@ blocks_on_restart() ->
         true -> gen_server:start_link({local, starting}, ?MODULE, blocked, [])
     end.
 
-%% Starts a process that keeps crashing. The first restart lasts until the supervisor has two messages.
--spec blocks_once() -> {ok, pid()}.
-blocks_once() ->
+%% Starts a process that keeps crashing. For the first restart, the supervisor takes the name workers, and
+%% waits until it has Count messages.
+-spec blocks_once(pos_integer()) -> {ok, pid()}.
+blocks_once(Count) ->
     case get(phase) of
         undefined ->
             put(phase, started);
         started ->
-            gonode_test:wait(fun() -> element(2, process_info(self(), message_queue_len)) >= 2 end, 600000),
+            register(workers, self()),
+            gonode_test:wait(fun() -> element(2, process_info(self(), message_queue_len)) >= Count end, 600000),
             put(phase, restarted);
         restarted ->
             ok
     end,
     gonode_crashes:crasher(50, closed).
+
+%% Starts a pool in which one worker has been restarted. As soon as its restarts are being counted, all workers
+%% exit, and the restart of the last one waits until the process starting gets a message.
+-spec run_pool() -> ok.
+run_pool() ->
+    Ids = [list_to_atom(integer_to_list(N)) || N <- lists:seq(1, 50)], % other ids would be counted as one child
+    Workers = [#{id => Id, start => {gonode_crashes, crasher, [infinity, never]}} || Id <- Ids],
+    Last = #{id => last, start => {?MODULE, last_in_pool, []}},
+    ok = gonode_crashes:run(#{intensity => 1000, period => 600}, Workers ++ [Last]),
+    Pool = whereis(workers),
+    exit(hd(children(Pool)), kill),
+    spawn(fun() ->
+        gonode_test:wait(fun() -> has_debug_function(Pool) end, 600000),
+        Children = children(Pool),
+        erlang:suspend_process(Pool),
+        lists:foreach(fun kill/1, Children)
+    end),
+    ok.
+
+-spec last_in_pool() -> {ok, pid()} | {error, term()}.
+last_in_pool() ->
+    case whereis(workers) of
+        undefined -> register(workers, self()), gonode_crashes:crasher(infinity, never);
+        _ -> gen_server:start_link({local, starting}, ?MODULE, blocked, [])
+    end.
+
+children(Supervisor) -> [Pid || {_, Pid, _, _} <- lists:sort(supervisor:which_children(Supervisor))].
+
+has_debug_function(Pid) ->
+    {status, _, _, [_Dictionary, _State, _Parent, Debug | _]} = sys:get_status(Pid),
+    Debug =/= [].
+
+kill(Pid) ->
+    Ref = monitor(process, Pid),
+    exit(Pid, kill),
+    receive {'DOWN', Ref, _, _, _} -> ok end.
 
 %% Starts many servers, and the process buffer, which has many binaries and monitors, and waits in a call.
 -spec fill() -> ok.

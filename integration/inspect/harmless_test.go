@@ -147,17 +147,39 @@ func TestSupervisorThatIsSlowOnceIsUncheckedButNoProblem(t *testing.T) {
 	})
 }
 
-// The supervisor can't reply to the scan, but its stack shows the restart. It continues when the counter has asked too.
+// The supervisor can't reply to the scan, but its stack shows the restart. The restart ends with a later message.
 func TestFailuresAfterLongRestartAreCounted(t *testing.T) {
+	needs.Long(t)
+	for name, test := range map[string]struct {
+		send        string // fills the supervisor's mailbox
+		lastMessage int
+	}{
+		"empty mailbox": {"ok", 2}, // the scan and the counter each send a query
+		"few messages":  {"[workers ! N || N <- lists:seq(1, 4)]", 5},
+		"many messages": {"[workers ! N || N <- lists:seq(1, 10)], erlang:send_after(2000, workers, last)", 11},
+	} {
+		t.Run(name, func(t *testing.T) {
+			harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+				shop := c.Beam("shop")
+				harness.Eval(t, shop, "ok", `logger:set_primary_config(level, none),
+					gonode_crashes:run(#{intensity => 1000, period => 600},
+						[#{id => repo, start => {gonode_inspected, blocks_once, [%d]}}])`, test.lastMessage)
+				harness.EvalWithin(t, shop, "true", "is_pid(whereis(workers))")
+				shop.Eval(t, test.send)
+				require.Contains(t, report(health.Find(examine(c, "shop"))), "repo on shop has restarted ")
+			})
+		})
+	}
+}
+
+func TestQueriesDoNotPileUpInBusySupervisor(t *testing.T) {
 	needs.Long(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
 		shop := c.Beam("shop")
-		harness.Eval(t, shop, "ok", `logger:set_primary_config(level, none),
-			gonode_crashes:run(#{intensity => 1000, period => 5}, [#{id => repo, start => {gonode_inspected, blocks_once, []}}])`)
-		harness.EvalWithin(t, shop, "true", `{Top, _} = application_master:get_child(application_controller:get_master(shop)),
-			{_, Workers, _, _} = lists:keyfind('Elixir.Shop.Workers', 1, supervisor:which_children(Top)),
-			lists:keymember(blocks_once, 2, element(2, process_info(Workers, current_stacktrace)))`)
-		require.Contains(t, report(health.Find(examine(c, "shop"))), "repo on shop has restarted ")
+		harness.Eval(t, shop, "ok", "logger:set_primary_config(level, none), gonode_inspected:run_pool()")
+		examine(c, "shop")
+		harness.EvalWithin(t, shop, "true", "is_pid(whereis(starting))")
+		harness.Eval(t, shop, "true", "element(2, process_info(whereis(workers), message_queue_len)) < 10")
 	})
 }
 
