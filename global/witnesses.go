@@ -23,7 +23,7 @@ func (v *view) isGivenUp(i int, pid gen.PID, w witnesses) bool {
 	})
 }
 
-// isListedAround reports whether m, or a member that is connected to m, lists pid as the owner of a name.
+// isListedAround reports whether m, or a member that shares its names with m, lists pid as the owner of a name.
 func (v *view) isListedAround(m member, i int, pid gen.PID) bool {
 	return slices.ContainsFunc(v.members, func(other member) bool {
 		return other.Owners[i] == pid && (other.Name == m.Name || slices.Contains(m.Nodes, other.Name))

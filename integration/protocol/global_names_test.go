@@ -114,3 +114,26 @@ func TestGlobalNameConflictKillsOneProcess(t *testing.T) {
 		require.ErrorIs(t, err, node.ErrMailboxClosed)
 	})
 }
+
+// With -connect_all false, connected nodes don't share their names, so b's copy doesn't show that a has lost one by accident.
+func TestUnregisteredNameStaysFreeWithoutConnectAll(t *testing.T) {
+	needs.Long(t)
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		alone := func(o *beam.Options) { o.Args = append(o.Args, "-connect_all", "false") }
+		a, b, later := c.Beam("a", alone), c.Beam("b", alone), c.Beam("later", alone)
+		g := c.GoNode("go", harness.Quietly)
+		harness.Eval(t, a, "pong", "net_adm:ping('%s')", b.Name())
+		harness.Connect(t, g, a, b)
+		box, err := g.Mailbox("")
+		require.NoError(t, err)
+		for _, name := range []gen.Atom{"geo", "maps"} {
+			require.NoError(t, global.Register(harness.Context(t), g, name, box.PID()))
+		}
+		harness.Eval(t, a, "true", "is_pid(global:whereis_name(geo))")
+		harness.Eval(t, a, "ok", "global:unregister_name(geo), ok")
+
+		harness.Connect(t, g, later)
+		harness.EvalWithin(t, later, "true", "is_pid(global:whereis_name(maps))") // names are restored on a first
+		harness.Eval(t, a, "undefined", "global:whereis_name(geo)")
+	})
+}
