@@ -59,7 +59,7 @@ blocks_once(Count) ->
     gonode_crashes:crasher(50, closed).
 
 %% Starts a pool in which one worker has been restarted. As soon as its restarts are being counted, all workers
-%% exit, and the restart of the last one waits until the process starting gets a message.
+%% exit, and the restart of the last one waits until the process named starting gets a message.
 -spec run_pool() -> ok.
 run_pool() ->
     Ids = [list_to_atom(integer_to_list(N)) || N <- lists:seq(1, 50)], % other ids would be counted as one child

@@ -147,7 +147,8 @@ func TestSupervisorThatIsSlowOnceIsUncheckedButNoProblem(t *testing.T) {
 	})
 }
 
-// The supervisor can't reply to the scan, but its stack shows the restart. The restart ends with a later message.
+// The supervisor can't reply to the scan, but its stack shows the restart. The restart ends when the supervisor's
+// mailbox has lastMessage messages.
 func TestFailuresAfterLongRestartAreCounted(t *testing.T) {
 	needs.Long(t)
 	for name, test := range map[string]struct {

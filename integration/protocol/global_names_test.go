@@ -115,7 +115,7 @@ func TestGlobalNameConflictKillsOneProcess(t *testing.T) {
 	})
 }
 
-// With -connect_all false, connected nodes don't share their names, so b's copy doesn't show that a has lost one by accident.
+// With -connect_all false, connected nodes don't share their names, so a name that b still lists must not be restored on a.
 func TestUnregisteredNameStaysFreeWithoutConnectAll(t *testing.T) {
 	needs.Long(t)
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
@@ -133,7 +133,7 @@ func TestUnregisteredNameStaysFreeWithoutConnectAll(t *testing.T) {
 		harness.Eval(t, a, "ok", "global:unregister_name(geo), ok")
 
 		harness.Connect(t, g, later)
-		harness.EvalWithin(t, later, "true", "is_pid(global:whereis_name(maps))") // names are restored on a first
+		harness.EvalWithin(t, later, "true", "is_pid(global:whereis_name(maps))") // the Go node handles the node a before this one
 		harness.Eval(t, a, "undefined", "global:whereis_name(geo)")
 	})
 }

@@ -131,7 +131,7 @@ func TestProcessesSpawnedAsCommandEndsGetConsole(t *testing.T) {
 	})
 }
 
-// A process that prints first looks up its group leader, and then sends the request. Here, the command ends in between.
+// To print, a process looks up its group leader and then sends it a request. Here, the command ends in between.
 func TestProcessCanFinishPrintingAsCommandEnds(t *testing.T) {
 	needs.Long(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
