@@ -73,18 +73,6 @@ func unreachable(err error, source string) error {
 	return advice.Add(err, source+": "+remedy)
 }
 
-// listenError adds an explanation to an error from net.Listen.
-func listenError(err error) error {
-	switch {
-	case syserr.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("no free port: %w", err)
-	case syserr.Is(err, syscall.EADDRNOTAVAIL):
-		return advice.Add(err, "this host doesn't have the address: correct it or, if connections to it are forwarded "+
-			"to this host, set another address to listen on, such as :9100")
-	}
-	return err
-}
-
 // Connect connects to the named node and returns once that node is up. It returns immediately if the node is already
 // connected. Concurrent calls for the same node share one attempt.
 //
@@ -178,12 +166,17 @@ func via(c *peers.Conn) engine.Via {
 
 // dial opens a connection to a peer and calls shake to perform the handshake. Any error is a *ConnectError.
 func (n *Node) dial(ctx context.Context, peer gen.Atom, shake func(net.Conn) error) error {
+	return n.dialFrom(ctx, n.name, peer, shake)
+}
+
+// dialFrom is like dial. If the peer has to be probed for the kind of its name, this node introduces itself as self.
+func (n *Node) dialFrom(ctx context.Context, self, peer gen.Atom, shake func(net.Conn) error) error {
 	n.dials.Add(1)
 	defer n.dials.Add(-1)
 	e := &ConnectError{Node: string(peer)}
-	e.Err = n.dialStages(ctx, e, "", shake)
+	e.Err = n.dialStages(ctx, self, e, "", shake)
 	if host := n.fallbackIP(ctx, e); host != "" {
-		e.Err = n.dialStages(ctx, e, host, shake)
+		e.Err = n.dialStages(ctx, self, e, host, shake)
 	}
 	switch {
 	case e.Err == nil:
@@ -197,9 +190,9 @@ func (n *Node) dial(ctx context.Context, peer gen.Atom, shake func(net.Conn) err
 	return e
 }
 
-// dialStages implements dial. It updates the stage and the address in e as it proceeds. If host isn't empty, it
+// dialStages implements dialFrom. It updates the stage and the address in e as it proceeds. If host isn't empty, it
 // replaces the host in the node's name.
-func (n *Node) dialStages(ctx context.Context, e *ConnectError, host string, shake func(net.Conn) error) error {
+func (n *Node) dialStages(ctx context.Context, self gen.Atom, e *ConnectError, host string, shake func(net.Conn) error) error {
 	e.Stage = StageName
 	if e.Node == n.cfg.Name {
 		return errSelf
@@ -209,7 +202,7 @@ func (n *Node) dialStages(ctx context.Context, e *ConnectError, host string, sha
 		if dist.LongName(n.cfg.Name) || net.ParseIP(host) == nil {
 			return err
 		}
-		shake = n.checkNameKind(ctx, e.Node, err)
+		shake = n.checkNameKind(ctx, self, e.Node, err)
 	}
 
 	e.Stage = StageAddress
@@ -243,26 +236,6 @@ func (n *Node) dialStages(ctx context.Context, e *ConnectError, host string, sha
 		nc.Close()
 	}
 	return err
-}
-
-// checkNameKind returns a handshake function that only reads the peer's real name, and always fails. It is used when this
-// node has a short name and the peer was found by IP address, which doesn't reveal whether the peer's name is short or
-// long. If it turns out to be long, the function returns the error mixedNames.
-func (n *Node) checkNameKind(ctx context.Context, peer string, mixedNames error) func(net.Conn) error {
-	// Leave the host out of the expected name, so that the handshake fails as soon as the peer sends its real name.
-	alive, _, _ := strings.Cut(peer, "@")
-	i := handshake.Initiator{
-		Self: dist.Hello{Name: n.nameFor(ctx), Flags: n.cfg.Flags, Creation: n.creation},
-		Peer: gen.Atom(alive), Cookie: n.cfg.Cookie, StepTimeout: n.cfg.SetupTime,
-	}
-	return func(nc net.Conn) error {
-		_, err := i.Handshake(ctx, nc)
-		e, named := errors.AsType[*handshake.Error](err)
-		if named && e.Other != "" && dist.CompareNames(n.cfg.Name, e.Other) != nil {
-			return mixedNames
-		}
-		return err
-	}
 }
 
 var errSelf = errors.New("this is the node itself")

@@ -143,15 +143,6 @@ func (n *Node) logStarted() {
 	n.log.Info("node started", details...)
 }
 
-func (n *Node) listen(context.Context) (err error) {
-	if n.cfg.Listener != nil {
-		n.listener = n.cfg.Listener
-		return nil
-	}
-	n.listener, err = n.cfg.listen()
-	return err
-}
-
 // port returns the TCP port on which the node listens, or 0 if Config.Listener isn't a TCP listener.
 func (n *Node) port() int {
 	if tcp, ok := n.listener.Addr().(*net.TCPAddr); ok {

@@ -1,0 +1,211 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	"ergo.services/ergo/gen"
+
+	"gonode/dist"
+	"gonode/dist/handshake"
+	"gonode/epmd"
+	"gonode/internal/util/advice"
+	"gonode/strategy/engine"
+)
+
+// connectListed connects to a node that a strategy has found. If the node turns out to have a different name,
+// connectListed connects to it under that name, as any other node would, and returns an *engine.OwnNameError.
+func (n *Node) connectListed(ctx context.Context, name string) error {
+	if own := n.engine.OwnName(name); own != name {
+		return n.checkAlias(ctx, name, own)
+	}
+	err := n.connectUnlessAlias(ctx, name)
+	if err == nil {
+		return nil
+	}
+	if explained := n.checkReplaced(ctx, name, err); explained != nil {
+		return explained
+	}
+	if errors.Is(err, errSelf) && n.mayBeListedAs(name) {
+		return &engine.OwnNameError{Name: n.cfg.Name, Err: err}
+	}
+	if nameErr := n.checkLoopbackName(name, err); nameErr != nil {
+		return nameErr
+	}
+	if errors.Is(err, epmd.ErrNotFound) {
+		return &engine.AbsentError{Err: err}
+	}
+	e, ok := errors.AsType[*handshake.Error](err)
+	if !ok || e.Other == "" { // the node hasn't revealed another name
+		return err
+	}
+	n.checkVirtualAddress(ctx, name, e.Other)
+	if n.engine.Accepts(name, e.Other) { // the engine will retry with that name, at the same address
+		return &engine.OwnNameError{Name: e.Other, Err: err}
+	}
+	if !e.Same {
+		return err
+	}
+	_, failed := n.peers.Connect(ctx, gen.Atom(e.Other), false)
+	if failed != nil {
+		return n.explainOwnName(ctx, name, e.Other, err, failed)
+	}
+	return &engine.OwnNameError{Name: e.Other, Err: err}
+}
+
+// checkAlias checks whether a listed name still leads to the connected node own; see engine.Engine.OwnName.
+func (n *Node) checkAlias(ctx context.Context, listed, own string) error {
+	unchanged := &engine.OwnNameError{Name: own, Err: wrongName(listed, own)}
+	if n.connectedAt(ctx, listed) == own {
+		return unchanged
+	}
+	other, err := n.identify(ctx, listed)
+	switch {
+	case other == own:
+		return unchanged
+	case other != "":
+		return &engine.ReplacedError{Name: other}
+	case errors.Is(err, handshake.ErrAlive): // the node is connected to us, and reveals no more than that
+		return unchanged
+	}
+	return err
+}
+
+// connectedAt returns the name of the node that is connected at the address of the listed name, or "". An inbound connection
+// comes from another port, so its host and the basename of its node must match instead.
+func (n *Node) connectedAt(ctx context.Context, listed string) string {
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.SetupTime)
+	defer cancel()
+	address, _, err := n.resolve(ctx, listed, "")
+	if err != nil {
+		return ""
+	}
+	host, port, _ := net.SplitHostPort(address)
+	ips, _, _ := n.cfg.hosts.Lookup(ctx, host) // without addresses, no connection matches
+	alive, _, _ := strings.Cut(listed, "@")
+	for _, c := range n.peers.Conns() {
+		peerIP, peerPort, _ := net.SplitHostPort(c.RemoteAddr().String())
+		isSameNode := peerPort == port
+		if c.Inbound {
+			isSameNode = strings.HasPrefix(string(c.Name), alive+"@")
+		}
+		if isSameNode && slices.Contains(ips, peerIP) {
+			return string(c.Name)
+		}
+	}
+	return ""
+}
+
+// mayBeListedAs reports whether a listed name that leads to this node is a harmless alias, and not a wrong address.
+func (n *Node) mayBeListedAs(name string) bool {
+	alive, _, _ := strings.Cut(name, "@")
+	return strings.HasPrefix(n.cfg.Name, alive+"@") || n.engine.IsGuess(name)
+}
+
+// checkReplaced is called with the error from dialing a node. If sources list the node under other names, it checks who
+// responds under those, because a new container often gets the old one's address, but another host name. It returns an
+// *engine.ReplacedError, a more useful error than failed, or nil.
+func (n *Node) checkReplaced(ctx context.Context, name string, failed error) error {
+	var explained error
+	for _, listed := range n.engine.ListedAs(name) {
+		own, err := n.identify(ctx, listed)
+		if own == name {
+			return nil
+		}
+		if own != "" {
+			return &engine.ReplacedError{Name: own}
+		}
+		if e, ok := errors.AsType[*net.DNSError](failed); ok && e.IsNotFound { // don't advise adding a dead name to DNS
+			explained = fmt.Errorf("its host name no longer resolves, and no node responds at its listed address: %w", err)
+		}
+	}
+	return explained
+}
+
+// checkLoopbackName returns an error if a node on another host announces itself with a loopback address in its name. It
+// applies only to nodes that have never been connected. err is the result of dialing the node.
+func (n *Node) checkLoopbackName(name string, err error) error {
+	e, ok := errors.AsType[*epmd.Error](err)
+	if !ok || n.peers.LastIP(gen.Atom(name)) != "" {
+		return nil
+	}
+	if e.Reason != epmd.ReasonNotFound && e.Reason != epmd.ReasonNoServer {
+		return nil
+	}
+	alive, host, _ := strings.Cut(name, "@")
+	isLoopback := host == "localhost" || net.ParseIP(host).IsLoopback()
+	if !isLoopback || !slices.ContainsFunc(n.engine.Explain(name).Wants, engine.Want.IsAnnounced) {
+		return nil
+	}
+	return advice.Add(
+		dist.NameError(name+" has announced itself, but is not registered on this host, and other hosts can't use a name with a loopback address"),
+		"rename that node to "+alive+"@HOST, where HOST is its address in the network; in a Mix release, set RELEASE_NODE",
+	)
+}
+
+// explainOwnName returns the error for a node that discovery listed under the wrong name, and that can't be reached
+// under its real name either. misnamed is the error from dialing the listed name, and failed is the error from dialing
+// the real one, own.
+func (n *Node) explainOwnName(ctx context.Context, listed, own string, misnamed, failed error) error {
+	e, ok := errors.AsType[*ConnectError](failed)
+	if !ok || e.Stage == StageHandshake { // the real name was reachable, so that error is more useful
+		return failed
+	}
+	_, host, _ := strings.Cut(own, "@")
+	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	defer cancel()
+	if _, _, err := n.cfg.hosts.Lookup(ctx, host); err != nil {
+		return advice.Add(
+			fmt.Errorf("%w: %s identifies itself as %s, and the host name %s does not resolve here", handshake.ErrName, listed, own, host),
+			"change that node's full name to "+listed+" (RELEASE_NODE in a Mix release), or give its container a host name that resolves",
+		)
+	}
+	if e.Stage == StageName {
+		return failed
+	}
+	return fmt.Errorf("%w; it can't be reached by that name: %w", misnamed, failed)
+}
+
+// connectUnlessAlias connects to a listed node. If the listed name turns out to be an alias, the error is a
+// *handshake.Error that holds the node's real name.
+//
+// An Erlang node accepts only one connection from each node, and rejects a second one before revealing its own name. A
+// connected node that is listed under another name therefore has to be probed for its name. If an alias is likely, the probe
+// comes first, since two simultaneous handshakes interfere with each other. Otherwise, the node is probed only after a
+// handshake has failed in a way that suggests a rejected second connection.
+func (n *Node) connectUnlessAlias(ctx context.Context, name string) error {
+	if n.engine.MayBeAlias(name) {
+		if err := n.probeName(ctx, name); err != nil {
+			return err
+		}
+	}
+	_, err := n.peers.Connect(ctx, gen.Atom(name), false)
+	if mayBeSecondConnection(err) {
+		if probed := n.probeName(ctx, name); errors.Is(probed, handshake.ErrName) {
+			return probed
+		}
+	}
+	return err
+}
+
+// mayBeSecondConnection reports whether a handshake failed as it does if the peer is already connected under another name.
+func mayBeSecondConnection(err error) bool {
+	e, ok := errors.AsType[*handshake.Error](err)
+	if !ok || e.Other != "" {
+		return false
+	}
+	return e.Step == handshake.StepReceiveChallenge || e.Kind == handshake.ErrNok || e.Kind == handshake.ErrAlive
+}
+
+// wrongName returns the error that a handshake with a listed node would return if the node's real name is own.
+func wrongName(listed, own string) *handshake.Error {
+	alive, _, _ := strings.Cut(listed, "@")
+	return &handshake.Error{
+		Peer: listed, Step: handshake.StepReceiveChallenge, Kind: handshake.ErrName,
+		Err: errors.New("the node identifies itself as " + own), Other: own, Same: strings.HasPrefix(own, alive+"@"),
+	}
+}
