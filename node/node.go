@@ -18,6 +18,7 @@ import (
 	"gonode/etf"
 	"gonode/events"
 	"gonode/internal/util/memory"
+	"gonode/internal/util/private"
 	"gonode/internal/util/safe"
 	"gonode/node/internal/ergo"
 	"gonode/node/internal/kernel"
@@ -29,6 +30,8 @@ import (
 
 // A Node is a running node, created by [Start]. Its methods are safe for concurrent use.
 type Node struct {
+	internals
+
 	cfg      Config
 	name     gen.Atom
 	creation uint32
@@ -75,6 +78,15 @@ type Node struct {
 	done     chan struct{}
 }
 
+// internals lets the other packages of this module reach a node's parts, as in private.Of(n).Engine.
+type internals = private.Value[parts]
+
+type parts struct {
+	Engine    *engine.Engine
+	Runtime   *ergo.Runtime
+	Processes *process.Table
+}
+
 // Start starts a node. When Start returns, the node is accepting connections, has registered with epmd (see
 // Config.EPMD) and has begun to discover its peers. If Config.Wait is set, Start also waits for the cluster
 // to form. The context applies only to startup; call [Node.Shutdown] to stop the node.
@@ -116,6 +128,7 @@ func (n *Node) start(ctx context.Context) error {
 	}
 	n.tasks.Go(func() { n.tls.Watch(n.ctx) }) // exits during Shutdown
 	n.startEngine()
+	n.internals = private.New(parts{Engine: n.engine, Runtime: n.ergo, Processes: n.processes})
 	n.peers.Serve(n.listener)
 	n.logStarted()
 	if err := n.addNamingConn(ctx); err != nil {

@@ -9,6 +9,7 @@ import (
 	"gonode/events"
 	"gonode/internal/format/eventjson"
 	"gonode/internal/inspect/health"
+	"gonode/internal/util/private"
 	"gonode/strategy/engine"
 )
 
@@ -22,7 +23,7 @@ func (s *Server) cluster(found health.Cluster, members Members) health.Cluster {
 	for _, n := range found.Nodes {
 		surveyed[n.Name] = true
 	}
-	discovery := s.node.Discovery().(*engine.Engine)
+	discovery := private.Of(s.node).Engine
 	found.Shortage = (*health.Shortage)(discovery.Shortage())
 	unreachable, failing := discovery.Outages()
 	for _, m := range members.Members {

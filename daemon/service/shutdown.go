@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"gonode/internal/util/private"
 	"gonode/internal/util/safe"
 	"gonode/node"
 )
@@ -56,7 +57,7 @@ func newShutdown(ctx context.Context, n *node.Node, drainTime, stopTime time.Dur
 		node:       n,
 	}
 	s.serving, s.cancelServing = context.WithCancel(context.WithoutCancel(ctx))
-	n.Runtime().(interface{ OnSeal(func()) }).OnSeal(s.cancelServing) // in case the program calls Node.Shutdown itself
+	private.Of(n).Runtime.OnSeal(s.cancelServing) // in case the program calls Node.Shutdown itself
 	context.AfterFunc(ctx, func() { s.drainEnd() })
 	return s
 }

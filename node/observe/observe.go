@@ -23,6 +23,7 @@ import (
 
 	"gonode/etf"
 	"gonode/internal/format/contract"
+	"gonode/internal/util/private"
 	"gonode/internal/util/safe"
 	"gonode/node"
 	"gonode/node/internal/process"
@@ -62,8 +63,7 @@ type tools struct {
 }
 
 func newTools(n *node.Node, o Options) *tools {
-	runtime := n.Runtime().(interface{ Table() *process.Table })
-	t := &tools{Options: o, node: n, table: runtime.Table(), began: time.Now(), chartNodes: make(map[gen.Atom]struct{})}
+	t := &tools{Options: o, node: n, table: private.Of(n).Processes, began: time.Now(), chartNodes: make(map[gen.Atom]struct{})}
 	if build, ok := debug.ReadBuildInfo(); ok {
 		t.mainPackage = build.Path
 	}

@@ -13,6 +13,7 @@ import (
 	"gonode/internal/inspect/health"
 	"gonode/internal/otp/evaluate"
 	"gonode/internal/util/pace"
+	"gonode/internal/util/private"
 	"gonode/node"
 	"gonode/strategy/engine"
 )
@@ -156,7 +157,7 @@ func (n *member) isEarlierIncarnationOf(p node.Peer) bool {
 // updateMembership passes the visible nodes to s.membership, and records those that have left. The caller must hold the
 // lock.
 func (s *Survey) updateMembership() {
-	discovery := s.cfg.Node.Discovery().(*engine.Engine)
+	discovery := private.Of(s.cfg.Node).Engine
 	var visible []*health.Node
 	for _, n := range s.nodes {
 		n.Named = discovery.WasNamed(n.Name)

@@ -87,9 +87,6 @@ func (r *Runtime) Attach(table *process.Table, others *peers.Peers, host Host) e
 	return nil
 }
 
-// Table returns the node's process table, for package observe.
-func (r *Runtime) Table() *process.Table { return r.table }
-
 // MakeRef implements gen.Node. It doesn't use Ergo's references, because they repeat after 262,144 calls. Only
 // Runtime.spawn needs one of Ergo's, because RouteSpawn reads a deadline from the reference.
 func (r *Runtime) MakeRef() gen.Ref { return r.table.MakeRef() }
