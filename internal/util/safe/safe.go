@@ -115,10 +115,10 @@ const Grace = time.Second
 // Do, or a *Hang if f has not returned within Grace after ctx is done.
 func Run(ctx context.Context, f func() error) error {
 	begin := time.Now()
-	id := make(chan string, 1)
+	id := make(chan uint64, 1)
 	ended := make(chan error, 1)
 	go func() { // exits when f returns
-		id <- goroutine()
+		id <- GoroutineID()
 		Do(func() error { return checked(f()) }, func(err error) { ended <- err })
 	}()
 	select {

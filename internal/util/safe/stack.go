@@ -1,7 +1,6 @@
 package safe
 
 import (
-	"bytes"
 	"fmt"
 	"reflect"
 	"runtime"
@@ -135,13 +134,6 @@ var modules = sync.OnceValue(func() []string {
 	return paths
 })
 
-// goroutine returns the beginning of the current goroutine's stack trace, which identifies it: "goroutine 17 ".
-func goroutine() string {
-	head := make([]byte, 64)
-	head = head[:runtime.Stack(head, false)]
-	return string(head[:bytes.IndexByte(head, '[')])
-}
-
 // maxTrace limits the memory for the stack traces of all goroutines.
 const maxTrace = 64 << 20
 
@@ -158,9 +150,10 @@ func traces() []string {
 
 // stackOf returns the stack of a goroutine. It is empty if the goroutine has exited, or if there are too many
 // goroutines to list.
-func stackOf(id string) Stack {
+func stackOf(id uint64) Stack {
+	header := fmt.Sprintf("goroutine %d ", id)
 	for _, trace := range traces() {
-		if strings.HasPrefix(trace, id) {
+		if strings.HasPrefix(trace, header) {
 			return parse(trace)
 		}
 	}

@@ -119,16 +119,6 @@ func (r *Reader) Uint64() uint64 {
 	return 0
 }
 
-// Count checks that the remaining input can hold n items of at least min bytes each, and returns n. Otherwise it records
-// an error and returns 0. Call it before allocating memory for a number of items that the peer has sent.
-func (r *Reader) Count(n uint64, min int) int {
-	if left := uint64(len(r.buf) - r.off); n > left/uint64(min) {
-		r.Fail(fmt.Sprintf("%d items of at least %d bytes announced, %d bytes left", n, min, left))
-		return 0
-	}
-	return int(n)
-}
-
 // End records an error if any bytes are left.
 func (r *Reader) End() {
 	if n := r.Len(); n > 0 {

@@ -49,29 +49,6 @@ func TestReadsPastEndFail(t *testing.T) {
 	}
 }
 
-func TestCount(t *testing.T) {
-	for _, test := range []struct {
-		n    uint64
-		min  int
-		want int
-		ok   bool
-	}{
-		{n: 0, min: 1, want: 0, ok: true},
-		{n: 4, min: 1, want: 4, ok: true},
-		{n: 5, min: 1, want: 0},
-		{n: 2, min: 2, want: 2, ok: true},
-		{n: 3, min: 2, want: 0},
-		{n: 1 << 63, min: 2, want: 0},
-	} {
-		r := NewReader(make([]byte, 4))
-		require.Equal(t, test.want, r.Count(test.n, test.min), "%+v", test)
-		require.Equal(t, test.ok, r.Err() == nil, "%+v", test)
-	}
-	r := NewReader(nil)
-	r.Fail("x")
-	require.Zero(t, r.Count(1, 1))
-}
-
 func TestBytesHasNoSpareCapacity(t *testing.T) {
 	b := []byte{1, 2, 3}
 	r := NewReader(b)

@@ -380,7 +380,7 @@ func (s serviceTarget) Started(pid gen.PID) {
 func (s serviceTarget) Call(in *process.Inbound) {
 	m := s.lookupMethod(in.Request)
 	in.Measure(s.meterOf(m))
-	t := &task{service: s.serviceProcess, call: in, method: m, size: process.SizeOf(in.Request), pool: s.pools[m]}
+	t := &task{call: in, method: m, size: process.SizeOf(in.Request), pool: s.pools[m]}
 	t.ctx, t.cancel = context.WithCancel(s.callContext(in))
 	s.inheritRun(t)
 	in.OnLost(func() { s.abandon(t) })

@@ -50,7 +50,6 @@ type pool struct {
 
 // task is a call or a message to a service.
 type task struct {
-	service   *serviceProcess  // nil for a message
 	call      *process.Inbound // nil for a message
 	message   *process.Message // nil for a call
 	method    *method          // nil for a message, an unknown method, or a call to a single-function service
