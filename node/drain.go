@@ -27,7 +27,7 @@ import (
 // Config.DrainTime has elapsed.
 //
 // What a function sends from its own goroutine always counts as passed on. Drain can't tell where other local casts come
-// from, so it waits for them only in the first two steps from service to service, and not if their receiver keeps falling
+// from, so it waits for only two rounds of them, each from one service to the next, and not if their receiver keeps falling
 // behind. To be sure that work finishes, use a call instead of a cast.
 //
 // Anything that arrives later is still handled, but Drain doesn't wait for it, and Shutdown logs a warning for each service

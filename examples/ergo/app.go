@@ -57,7 +57,7 @@ func (*counter) HandleCall(_ gen.PID, _ gen.Ref, term any) (any, error) {
 	for word := range strings.FieldsSeq(request.Text) {
 		counts[word]++
 	}
-	return etf.Tuple{gen.Atom("ok"), counts}, nil
+	return etf.Tuple{etf.Atom("ok"), counts}, nil
 }
 
 // watcher logs the nodes that join and leave the cluster.

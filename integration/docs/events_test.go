@@ -8,9 +8,9 @@ import (
 	"syscall"
 	"testing"
 
-	"ergo.services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
+	"gonode/etf"
 	"gonode/integration/harness"
 	"gonode/integration/manual"
 	"gonode/integration/needs"
@@ -18,14 +18,14 @@ import (
 	"gonode/pg"
 )
 
-func watchReady(ctx context.Context, n *node.Node, report func(ready []gen.Atom)) error {
+func watchReady(ctx context.Context, n *node.Node, report func(ready []etf.Atom)) error {
 	groups, err := pg.Open(n, "pg")
 	if err != nil {
 		return err
 	}
 	defer groups.Close()
-	for members := range groups.Watch(ctx, gen.Atom("web")) {
-		var ready []gen.Atom
+	for members := range groups.Watch(ctx, etf.Atom("web")) {
+		var ready []etf.Atom
 		for _, pid := range members {
 			ready = append(ready, pid.Node)
 		}
@@ -44,10 +44,10 @@ func TestWatchReadyExampleReportsRunningApplications(t *testing.T) {
 		n, shop := c.GoNode("go"), c.Beam("shop")
 		harness.Connect(t, n, shop)
 		reports := make(chan any, 10)
-		go watchReady(t.Context(), n, func(ready []gen.Atom) { reports <- ready }) // exits when the test finishes
+		go watchReady(t.Context(), n, func(ready []etf.Atom) { reports <- ready }) // exits when the test finishes
 		require.Empty(t, harness.Receive(t, reports))
 		harness.Eval(t, shop, "ok", "{ok, _} = pg:start(pg), pg:join(web, gonode_test:recorder(web))")
-		require.Equal(t, []gen.Atom{"shop@127.0.0.1"}, harness.Receive(t, reports))
+		require.Equal(t, []etf.Atom{"shop@127.0.0.1"}, harness.Receive(t, reports))
 		shop.Eval(t, "gonode_test:stop(web)")
 		require.Empty(t, harness.Receive(t, reports))
 		require.Equal(t, shop.Name(), harness.NodeNames(n))
