@@ -346,7 +346,6 @@ func (c *core) forget(now time.Time) {
 		if t.up || t.dialing {
 			continue
 		}
-		c.forgetUnusedAlias(t)
 		if len(t.wants) == 0 && !c.isReplaced(t) {
 			idle = append(idle, t)
 		}

@@ -231,13 +231,6 @@ func (c *core) forgetAlias(t *target, now time.Time) {
 	}
 }
 
-// forgetUnusedAlias forgets the alias of t if no source lists t, and the node may have moved.
-func (c *core) forgetUnusedAlias(t *target) {
-	if t.alias.own != c.self && !c.isReplaced(t) && !c.isConfirmed(t) {
-		t.alias = alias{}
-	}
-}
-
 // under returns w with Listed set to the given name, and with the address at which to dial the node.
 func (w Want) under(listed string) Want {
 	address := cmp.Or(w.listedAddress, w.Address)
