@@ -28,12 +28,20 @@ type subscriber struct {
 	pending *list.Element // its place in feed.pending, or nil
 	backlog queue
 	calls   []*call // calls to reply to once the backlog has been delivered
+
+	// ownBacklog is set if it has subscribed while feed.mayHaveRestarted. It may then be a new process with the pid of an
+	// old subscriber, so the events since its request are also kept apart from those that the old subscriber has missed.
+	ownBacklog *queue
 }
 
 // offer queues an event if the subscriber wants it.
 func (sub *subscriber) offer(ev nodeEvent) {
-	if sub.options.wants(ev) {
-		sub.backlog.push(ev)
+	if !sub.options.wants(ev) {
+		return
+	}
+	sub.backlog.push(ev)
+	if sub.ownBacklog != nil {
+		sub.ownBacklog.push(ev)
 	}
 }
 

@@ -25,6 +25,7 @@ import (
 //	up a b, down a, restart a         change the connections
 //	subscribe p@a [option...]         p calls the server, as it does for unsubscribe and members
 //	subscribe p@a by q@b [option...]  q calls the server for p
+//	spawn p@a                         start a process now, instead of when it is first used
 //	exit p@a, kill a                  stop a process, or the relay of a node
 //	reack a                           the relay repeats its last acknowledgment, as it does for a resent batch
 //	hold to a, hold from a            keep signals in transit until the connection breaks, or until "release"
@@ -95,6 +96,8 @@ func (s *script) run(words []string) (string, error) {
 		}
 		c := &call{from: from, ref: gen.Ref{ID: [3]uint64{s.nodes[from.Node].up.ConnectionID}}}
 		s.mailbox = append(s.mailbox, func() { s.core.request(r, c) })
+	case "spawn":
+		s.process(args[0])
 	case "exit":
 		s.exit(s.process(args[0]).pid)
 	case "kill":
@@ -188,6 +191,7 @@ func TestServerKeepsDeliveryGuarantees(t *testing.T) {
 	exact := 0
 	for seed := range seeds {
 		s := &sequence{world: newWorld(), t: t, seed: seed, rand: rand.New(rand.NewPCG(seed, 0))}
+		s.node("b").creation = 1 // the server doesn't trust such a small creation
 		for range 4 {
 			for range 300 {
 				s.step()

@@ -34,7 +34,7 @@ type NodeUp struct {
 	Hidden       bool   // the node is hidden
 	Visitor      bool   // see the Visitors option
 	Initial      bool   // the node was up before the subscription began
-	Creation     uint32 // distinguishes the node from earlier nodes with the same name
+	Creation     uint32 // distinguishes the node from earlier nodes with the same name, unless its epmd module reuses it
 	ConnectionID uint64 // distinguishes the connection from earlier ones to the node
 
 	Seq  uint64

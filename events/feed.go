@@ -18,6 +18,10 @@ const (
 	// relayWait is how long the server waits for a relay before it monitors the subscribers itself. Such monitors are a
 	// last resort, because Ergo scans all monitors whenever a process exits.
 	relayWait = time.Second
+
+	// maxReusedCreation is the highest creation that a node is likely to have again after a restart. A custom epmd module
+	// usually picks a creation from 1 to 3, and newer releases replace it with 4.
+	maxReusedCreation = 4
 )
 
 // feed delivers events to the subscribers on one node, and exists as long as there are any. This file manages the
@@ -27,6 +31,7 @@ type feed struct {
 	id          int64 // distinguishes this feed's relay from the relays of earlier feeds
 	node        gen.Atom
 	creation    int64
+	run         gen.Ref // identifies the node's run, as a relay has reported it; zero if none has
 	subscribers map[gen.PID]*subscriber
 
 	connected   bool   // the node is up
@@ -34,6 +39,10 @@ type feed struct {
 	suspended   bool   // nothing is sent, because the node is down or has only just reconnected
 	monitors    bool   // the server monitors the subscribers, because there is no relay
 	cancelTimer func()
+
+	// mayHaveRestarted is true from a nodedown until a relay reports the node's run, if the creation wouldn't reveal a
+	// restart. The feed stays suspended for that time, because its pids may belong to other processes by now.
+	mayHaveRestarted bool
 
 	groups   map[options]*group
 	pending  list.List     // of *subscriber; see feed.detach
@@ -84,6 +93,9 @@ func (f *feed) subscribe(pid gen.PID, o options) {
 	startsAfresh := replay || !known
 	if startsAfresh && !f.connected {
 		sub.awaitsOwnNode = true
+	}
+	if f.mayHaveRestarted && (replay || sub.ownBacklog == nil) {
+		sub.ownBacklog = new(newQueue(DefaultBuffer))
 	}
 	if replay {
 		f.replay(sub)
@@ -161,14 +173,41 @@ func (f *feed) nodeUp(up NodeUp) {
 // nodeRestarted forgets the relay, the batch and the subscribers that belonged to the node's previous run.
 func (f *feed) nodeRestarted(creation int64) {
 	f.creation = creation
+	f.run = gen.Ref{}
 	f.relay = gen.PID{}
 	f.batch = nil
 	f.removeFunc(func(sub *subscriber) bool { return sub.pid.Creation != creation })
+	f.trustPIDs()
+}
+
+// checkRun handles the first announcement of a relay after a reconnect, which shows whether the node has restarted with the
+// same creation. If it has, only the processes that have subscribed since the nodedown remain.
+func (f *feed) checkRun(run gen.Ref) {
+	if run != f.run {
+		f.removeFunc(func(sub *subscriber) bool { return sub.ownBacklog == nil })
+		for _, sub := range f.subscribers {
+			sub.backlog = *sub.ownBacklog
+		}
+		f.run = run
+		f.relay = gen.PID{}
+		f.batch = nil
+	}
+	f.trustPIDs()
+	f.suspend() // the timer may have expired already
+}
+
+// trustPIDs records that all of the feed's pids belong to the node's current run.
+func (f *feed) trustPIDs() {
+	f.mayHaveRestarted = false
+	for sub := range f.eachPending {
+		sub.ownBacklog = nil
+	}
 }
 
 func (f *feed) nodeDown(down NodeDown) {
 	f.connected = false
 	f.downSeq = down.Seq
+	f.mayHaveRestarted = f.creation <= maxReusedCreation && f.run != gen.Ref{}
 	f.suspend()
 	f.releaseCalls()
 	// A visitor gets a new identity with each connection, so its subscribers can't come back. Without monitors, the end
@@ -202,6 +241,12 @@ func (f *feed) suspend() {
 
 // resume starts sending again after a reconnect. Subscribers aren't told about nodes that came and went in the meantime.
 func (f *feed) resume() {
+	if f.mayHaveRestarted {
+		// The relay is silent, so a spare one has to report the run. Unlike a reply from rex, its report can't reconnect
+		// the nodes.
+		f.core.startRelay(f.node, f.id)
+		return
+	}
 	f.suspended = false
 	for _, g := range f.groups {
 		g.backlog.dropPairs()
@@ -279,7 +324,7 @@ func (f *feed) close() {
 	f.removeFunc(everyone)
 	f.releaseCalls()
 	f.cancelTimer()
-	if f.hasRelay() {
+	if f.hasRelay() && !f.mayHaveRestarted { // otherwise, a relay that still exists is stopped when it reports
 		f.core.stopRelay(f.relay)
 	}
 	delete(f.core.feeds, f.node)

@@ -13,6 +13,10 @@
 
 GoNode = node(Server),
 
+%% Identifies this run of the node, even if every run has the same creation. The application
+%% controller's table lasts as long as the VM, and its reference depends on when the VM started.
+Run = ets:whereis(ac_tab),
+
 %% {Pid, Group, Monitor} for each subscriber. The members of a group receive the same messages.
 Subscribers = ets:new(gonode_subscribers, [private]),
 
@@ -71,7 +75,7 @@ CheckConnection = fun() ->
     case lists:member(GoNode, nodes(connected)) of
         true ->
             Monitor = monitor(process, Server),
-            Tell(ready, Feed),
+            Tell(ready, {Feed, Run}),
             Tell(exited, lists:append(ets:match(Exited, {'$1'}))),
             {up, Monitor};
         false ->

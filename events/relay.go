@@ -29,7 +29,7 @@ const relayPatience = retention + 5*time.Minute
 const (
 	atomDeliver   gen.Atom = "deliver"   // {deliver, BatchID, Detached, Published, CatchUps}
 	atomStop      gen.Atom = "stop"      // stop
-	atomReady     gen.Atom = "ready"     // {ready, Relay, FeedID}, when the relay starts and after each reconnect
+	atomReady     gen.Atom = "ready"     // {ready, Relay, {FeedID, Run}}, when the relay starts and after each reconnect
 	atomDelivered gen.Atom = "delivered" // {delivered, Relay, BatchID}
 	atomExited    gen.Atom = "exited"    // {exited, Relay, Subscribers}, repeated after a reconnect
 )
@@ -89,11 +89,18 @@ func (c *core) relayMessage(message any) bool {
 		return false
 	}
 	f := c.feeds[report.relay.Node]
+	if f != nil && f.awaitsRun() && report.tag == atomReady {
+		f.checkRun(report.run)
+	}
 	switch {
 	case f != nil && f.awaits(report):
+		f.run = report.run
 		f.useRelay(report.relay)
 	case f == nil || f.relay != report.relay:
 		c.stopRelay(report.relay)
+		if f != nil {
+			f.flush() // checkRun may have removed the last subscriber
+		}
 		return true
 	case report.acknowledges(f.batch):
 		f.delivered()
@@ -113,6 +120,7 @@ type relayReport struct {
 	tag    gen.Atom
 	relay  gen.PID
 	id     int64    // of the feed for atomReady, and of the batch for atomDelivered
+	run    gen.Ref  // for atomReady
 	exited etf.List // for atomExited
 }
 
@@ -125,6 +133,10 @@ func parseRelayReport(message any) (r relayReport, ok bool) {
 	r.relay, _ = t[1].(gen.PID)
 	r.id, _ = t[2].(int64)
 	r.exited, _ = t[2].(etf.List)
+	if ready, _ := t[2].(etf.Tuple); len(ready) == 2 {
+		r.id, _ = ready[0].(int64)
+		r.run, _ = ready[1].(gen.Ref)
+	}
 	return r, r.tag == atomReady || r.tag == atomDelivered || r.tag == atomExited
 }
 
@@ -133,9 +145,12 @@ func (r relayReport) acknowledges(b *batch) bool {
 	return r.tag == atomDelivered && b != nil && r.id == b.id
 }
 
+// awaitsRun reports whether the node has reconnected, and no relay has reported its run yet.
+func (f *feed) awaitsRun() bool { return f.connected && f.mayHaveRestarted }
+
 // awaits reports whether r announces the relay that the feed has requested from the node's current run.
 func (f *feed) awaits(r relayReport) bool {
-	if r.tag != atomReady || f.hasRelay() {
+	if r.tag != atomReady || f.hasRelay() || f.mayHaveRestarted {
 		return false
 	}
 	return r.id == f.id && r.relay.Creation == f.creation

@@ -26,7 +26,6 @@ type world struct {
 	now     time.Duration
 	timers  []*simTimer
 	nodes   map[gen.Atom]*simNode
-	lastPID uint64
 	log     strings.Builder
 }
 
@@ -36,10 +35,13 @@ type simTimer struct {
 }
 
 // simNode is a simulated node. Nodes whose names begin with "go" can't run a relay. Those that begin with "python" also
-// lack spawn requests, and those that begin with "java" lack monitors too.
+// lack spawn requests, and those that begin with "java" lack monitors too. Those that begin with "fixed" have the same
+// creation and the same pids in every run.
 type simNode struct {
 	name      gen.Atom
 	creation  uint32
+	run       gen.Ref
+	lastPID   uint64
 	up        *NodeUp     // nil while it is disconnected
 	in, out   []simSignal // in transit to the node, and to the server
 	processes map[gen.PID]*simProcess
@@ -71,7 +73,7 @@ func newWorld() *world {
 
 func (w *world) node(name gen.Atom) *simNode {
 	if w.nodes[name] == nil {
-		w.nodes[name] = &simNode{name: name}
+		w.nodes[name] = &simNode{name: name, creation: 100}
 		w.restart(w.nodes[name])
 	}
 	return w.nodes[name]
@@ -80,12 +82,16 @@ func (w *world) node(name gen.Atom) *simNode {
 // restart replaces a disconnected node with a new incarnation.
 func (w *world) restart(n *simNode) {
 	n.creation++
+	n.run.ID[0]++
+	if strings.HasPrefix(string(n.name), "fixed") {
+		n.creation, n.lastPID = 4, 0
+	}
 	n.processes, n.relays, n.monitored = make(map[gen.PID]*simProcess), make(map[gen.PID]*relaytest.Model), make(map[gen.PID]bool)
 }
 
 func (w *world) newPID(n *simNode) gen.PID {
-	w.lastPID++
-	return gen.PID{Node: n.name, ID: w.lastPID, Creation: int64(n.creation)}
+	n.lastPID++
+	return gen.PID{Node: n.name, ID: n.lastPID, Creation: int64(n.creation)}
 }
 
 func (w *world) spawn(n *simNode, receive func(message any)) *simProcess {
@@ -284,6 +290,7 @@ func (w *world) startRelay(node gen.Atom, feed int64) {
 			pid := w.newPID(n)
 			n.relays[pid] = &relaytest.Model{
 				Feed:  feed,
+				Run:   n.run,
 				Tell:  func(tag gen.Atom, body any) { w.tell(n, tag, pid, body) },
 				Alive: func(pid gen.PID) bool { return n.processes[pid] != nil },
 				Send: func(to gen.PID, message any) {

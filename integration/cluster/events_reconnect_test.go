@@ -157,6 +157,38 @@ func TestSubscriptionSurvivesPartition(t *testing.T) {
 	})
 }
 
+// A node with a custom epmd module has the same creation in every run, so its pids repeat. Its subscriptions survive a
+// lost connection, but not a restart.
+func TestSubscriptionEndsWithRestartDespiteSameCreation(t *testing.T) {
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		s := &subscription{t: t, g: c.GoNode("go", harness.Quietly)}
+		customEPMD := func(o *beam.Options) {
+			o.Args = []string{"-epmd_module", "gonode_port"}
+			o.Env = []string{fmt.Sprintf("GONODE_PORTS=go=%d", s.g.Addr().(*net.TCPAddr).Port)}
+		}
+		const subscribe = "gonode_test:subscriber(box, {cluster_events, 'go@127.0.0.1'}, [replay])"
+		s.b = c.Beam("b", customEPMD)
+		s.b.Eval(t, "[spawn(fun() -> ok end) || _ <- lists:seq(1, 500)], ok") // skip the pids that a node uses to boot
+		harness.Eval(t, s.b, "ok", subscribe)
+		s.awaitServer("relays", "1")
+
+		s.disconnect(func() { s.g.Disconnect(s.b.Name()) })
+		peer := c.GoNode("peer", harness.Quietly, func(cfg *node.Config) { cfg.Hidden = true })
+		require.NoError(t, s.g.Connect(harness.Context(t), peer.Name()))
+		harness.EvalWithin(t, s.b, "true", "net_kernel:connect_node('go@127.0.0.1') andalso rpc:call('go@127.0.0.1', erlang, node, []) =:= 'go@127.0.0.1'")
+		s.awaitCorrectView()
+
+		s.disconnect(s.b.Kill)
+		require.True(t, s.g.Disconnect(peer.Name()))
+		s.b = c.Beam("b", customEPMD)
+		s.b.Eval(t, "persistent_term:put(strangers, [spawn(timer, sleep, [infinity]) || _ <- lists:seq(1, 2000)])")
+		harness.Eval(t, s.b, "ok", subscribe)
+		s.awaitCorrectView()
+		s.awaitServer("subscribers", "1")
+		harness.Eval(t, s.b, "[]", "[M || P <- persistent_term:get(strangers), M <- element(2, process_info(P, messages))]")
+	})
+}
+
 // The relay process, which forwards events, is replaced if it is killed, and doesn't outlive the subscription.
 func TestEventRelayIsReplacedIfKilledAndEndsWithSubscription(t *testing.T) {
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {

@@ -165,6 +165,7 @@ func (r *relayPair) start(impatient bool) {
 
 	r.model = &relaytest.Model{
 		Feed:  7,
+		Run:   r.b.EvalTerm(r.t, "ets:whereis(ac_tab)").(gen.Ref),
 		Alive: func(pid gen.PID) bool { return r.received[pid] != nil },
 		Tell: func(tag gen.Atom, body any) {
 			if !r.crashed {
@@ -265,6 +266,10 @@ func (r *relayPair) name(pid gen.PID) string {
 
 // describe formats a message to the server. A list of subscribers is a set, so it is sorted.
 func (r *relayPair) describe(tag, body any) string {
+	if ready, ok := body.(etf.Tuple); ok {
+		require.Equal(r.t, r.model.Run, ready[1])
+		body = ready[0]
+	}
 	pids, isList := body.(etf.List)
 	if !isList {
 		return etf.Format(tag) + " " + etf.Format(body)

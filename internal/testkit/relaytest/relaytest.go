@@ -15,6 +15,7 @@ import (
 // Model behaves like a relay. It starts disconnected, so call Connect first.
 type Model struct {
 	Feed  int64
+	Run   gen.Ref
 	Tell  func(tag gen.Atom, body any)  // sends {Tag, Relay, Body} to the server
 	Send  func(to gen.PID, message any) // sends to a subscriber, which may have exited
 	Alive func(gen.PID) bool
@@ -41,7 +42,7 @@ func (m *Model) Connect() {
 	for _, pid := range m.Exited {
 		exited = append(exited, pid)
 	}
-	m.tell("ready", m.Feed)
+	m.tell("ready", etf.Tuple{m.Feed, m.Run})
 	m.tell("exited", exited)
 }
 
