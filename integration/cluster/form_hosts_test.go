@@ -258,6 +258,7 @@ func TestFormPartition(t *testing.T) {
 		half := (*formNodes + 1) / 2 // matches how newFormHosts distributes the nodes
 		h.awaitSizes(*formNodes)
 		t.Logf("%d nodes were one cluster %v after all had started", *formNodes, time.Since(h.began))
+		awaitNames(t, h.nodes)
 		lost := h.forgetDowns()
 		t.Logf("connections lost until then: %d", lost)
 		if *formBy == "" || *formBy == "go" {
@@ -279,6 +280,7 @@ func TestFormPartition(t *testing.T) {
 		h.nodes[len(h.nodes)-1] = beam.Start(t, last.Options)
 		t.Logf("a restarted node was back after %s ms, counted from its registration", <-back)
 		h.awaitSizes(*formNodes)
+		awaitNames(t, h.nodes)
 
 		for _, reach := range []string{"both halves", "one half"} {
 			h.settle()
@@ -304,6 +306,7 @@ func TestFormPartition(t *testing.T) {
 				h.heal(5, 4)
 			}
 			t.Logf("the Go node reached %s: they were one cluster %v after the network was repaired", reach, h.awaitSizes(*formNodes))
+			awaitNames(t, h.nodes)
 		}
 	})
 }

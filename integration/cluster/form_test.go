@@ -39,7 +39,7 @@ func named(names ...string) []string {
 	return all
 }
 
-// recordDowns makes a node record its nodedowns.
+// recordDowns makes a node record its nodedowns, and registers a global name for awaitNames.
 func recordDowns(t *testing.T, b *beam.Node) {
 	t.Helper()
 	b.Eval(t, "gonode_test:record_downs()")
@@ -51,11 +51,19 @@ func downs(t *testing.T, b *beam.Node) string {
 	return b.Eval(t, "gonode_test:downs()")
 }
 
+// awaitNames waits until each node knows the global names that recordDowns has registered on its peers.
+func awaitNames(t *testing.T, nodes []*beam.Node) {
+	t.Helper()
+	for _, b := range nodes {
+		harness.EvalWithin(t, b, "[]", "gonode_test:unknown_names()")
+	}
+}
+
 // formWatch is how long requireSteady watches the nodes. `make test-all` increases it.
 var formWatch = flag.Duration("form-watch", 2*time.Second, "how long the tests of forming watch a cluster")
 
-// requireSteady watches the nodes for formWatch. It fails if any of them gains or loses a connection, or has lost one
-// since recordDowns.
+// requireSteady watches the nodes for formWatch. It fails if any of them gains or loses a connection, has lost one
+// since recordDowns, or lacks a global name.
 func requireSteady(t *testing.T, nodes []*beam.Node) {
 	t.Helper()
 	connections := func() (all []string) {
@@ -73,6 +81,7 @@ func requireSteady(t *testing.T, nodes []*beam.Node) {
 	for _, b := range nodes {
 		require.Equal(t, "[]", downs(t, b), "nodes lost by %s", b.Name())
 	}
+	awaitNames(t, nodes)
 }
 
 // awaitMesh waits until all nodes are connected to each other, and returns how long that took.
@@ -107,6 +116,7 @@ func TestFormConnectsPlainErlangNodes(t *testing.T) {
 			recordDowns(t, nodes[len(nodes)-1])
 		}
 		t.Logf("they met %v after the last one had started", awaitMesh(t, nodes))
+		awaitNames(t, nodes)
 		for _, b := range nodes {
 			harness.RequireQuiet(t, b)
 		}
@@ -115,6 +125,7 @@ func TestFormConnectsPlainErlangNodes(t *testing.T) {
 		awaitMesh(t, nodes[:3])
 		nodes[3] = c.Beam("d")
 		t.Logf("a restarted node was back after %v", awaitMesh(t, nodes))
+		awaitNames(t, nodes)
 		for _, b := range nodes[:3] {
 			require.Equal(t, fmt.Sprintf("['%s']", nodes[3].Name()), downs(t, b))
 		}

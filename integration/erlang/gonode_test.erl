@@ -5,7 +5,7 @@
 -export([wait/2, wait/1, dist_port/0]).
 -export([recorder/1, record/2, recorded/1, await/3, await_match/3, clear/1, stop/1]).
 -export([subscriber/2, subscriber/3]).
--export([record_downs/0, downs/0, poller/1, await_nodes/1]).
+-export([record_downs/0, downs/0, unknown_names/0, poller/1, await_nodes/1]).
 -export([echo/1]).
 -export([evaluator/1, run/2, down/1, exited/1]).
 -behaviour(gen_server).
@@ -186,11 +186,19 @@ own_name() ->
     Name.
 
 %% record_downs(): starts recording nodedown messages. downs(): returns the nodes that have gone down since.
+%% The recorder also gets a global name for unknown_names/0. The name is its pid, which never conflicts.
 record_downs() ->
-    recorder(downs),
+    Pid = recorder(downs),
+    yes = global:register_name(Pid, Pid),
     record(downs, fun() -> net_kernel:monitor_nodes(true) end).
 
 downs() -> [Node || {nodedown, Node} <- recorded(downs)].
+
+%% unknown_names(): returns the nodes, among this one and its peers, whose name from record_downs/0 is unknown here.
+-spec unknown_names() -> [node()].
+unknown_names() ->
+    Recorders = [rpc:call(Node, erlang, whereis, [downs]) || Node <- [node() | nodes()]],
+    [node(Pid) || Pid <- Recorders, is_pid(Pid), global:whereis_name(Pid) =/= Pid].
 
 %% await_nodes(N): returns true as soon as this node has N peers. It waits for events, because polling 100 nodes would
 %% take longer than the process that is being measured.

@@ -3,8 +3,8 @@
 %% Input:   To - the nodes
 %% Uses:    each.erl - CallForEach
 %% Result:  A form.Answer.
-%% Cost:    One connection for each node. With dist_auto_connect set to never, it also holds a lock
-%%          of global until half a second after the last attempt.
+%% Cost:    One connection for each node. It also holds a lock of global until half a second after
+%%          the last attempt, which delays registrations.
 
 %% connect_node/1 also returns true for a hidden connection, such as a probe by another Go node.
 %% Probes close quickly, so retry.
@@ -19,25 +19,43 @@ Connect = fun Connect(Nodes, Retries) ->
     end
 end,
 
-%% With dist_auto_connect set to never, global can't complete the mesh itself, and it disconnects
-%% nodes if it starts to synchronize before all of them are connected. Holding this lock delays the
-%% synchronization. Concurrent requests share the lock.
+Answer = fun(Attempted) ->
+    Connected = [Node || Node <- To, lists:member(Node, nodes())],
+    #{reached => Connected, failed => Attempted -- Connected, reason => <<>>}
+end,
+
+%% Holding this lock keeps global from synchronizing before all nodes are connected. Otherwise, it
+%% could monitor a registered process over another Go node's probe, and forget the name when the
+%% probe closes. With dist_auto_connect set to never, it would also disconnect nodes, because it
+%% can't complete the mesh itself. Concurrent requests share the lock.
 Lock = {global, gonode},
-IsLocked = case application:get_env(kernel, dist_auto_connect) of
-    {ok, never} -> global:set_lock(Lock, [node()], 3);
-    _ -> false
+
+Join = fun() ->
+    IsLocked = global:set_lock(Lock, [node()], 3),
+    %% The result is taken before the wait, during which a node that has connected may stop.
+    Result = Answer([Node || {Node, _} <- Connect(To, 10)]),
+    case IsLocked of
+        true ->
+            %% Other nodes may have started later.
+            timer:sleep(500),
+            global:del_lock(Lock, [node()]);
+        false ->
+            ok
+    end,
+    Result
 end,
 
-Attempted = [Node || {Node, _} <- Connect(To, 10)],
-
-case IsLocked of
-    true ->
-        %% Other nodes may have started later.
-        timer:sleep(500),
-        global:del_lock(Lock, [node()]);
-    false ->
-        ok
+%% A hidden connection that outlasts a probe belongs to the application, and can't become visible.
+%% The request is then repeated again and again, so taking the lock would stop all registrations.
+JoinIfPossible = fun JoinIfPossible(Retries) ->
+    case {To -- nodes(connected), To -- nodes()} of
+        {[_ | _], _} ->
+            Join();
+        {[], [_ | _]} when Retries > 0 ->
+            timer:sleep(20),
+            JoinIfPossible(Retries - 1);
+        {[], _} ->
+            Answer(To)
+    end
 end,
-
-Connected = [Node || Node <- To, lists:member(Node, nodes())],
-#{reached => Connected, failed => Attempted -- Connected, reason => <<>>}.
+JoinIfPossible(10).
