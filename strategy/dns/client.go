@@ -18,6 +18,9 @@ import (
 // map the service's name to the container's own address, which would hide all the other nodes.
 type client struct {
 	server string // "host:port"; if empty, the system's servers are used
+
+	// hadRecords has a key for each fully qualified name that has ever had records in a search of several names.
+	hadRecords *sync.Map
 }
 
 // lookup returns the records of the given types for a name. Unless the name ends with a dot, it tries the search domains
@@ -28,7 +31,7 @@ func (c client) lookup(ctx context.Context, name string, types ...dnsmessage.Typ
 	if c.server != "" {
 		p.servers = []string{c.server}
 	}
-	return p.lookup(ctx, types)
+	return p.lookup(ctx, types, c.hadRecords)
 }
 
 // plan holds the names and servers to try for one lookup.
@@ -85,26 +88,35 @@ func (l *recordingConn) Close() error { return nil }
 // SetDeadline implements net.Conn.
 func (l *recordingConn) SetDeadline(time.Time) error { return nil }
 
-// lookup tries p.names in order, and returns the records of the first name that has any.
-func (p plan) lookup(ctx context.Context, types []dnsmessage.Type) ([]dnsmessage.ResourceBody, error) {
+// lookup tries p.names in order, and returns the records of the first name that has any. It ignores the failure of an
+// earlier name that has never had records, because some search domains always fail. The failure of one that has had
+// records is returned, because the later name may belong to other nodes.
+func (p plan) lookup(ctx context.Context, types []dnsmessage.Type, hadRecords *sync.Map) ([]dnsmessage.ResourceBody, error) {
 	notFound := func(name, problem string) error {
 		return &net.DNSError{Err: problem, Name: name, Server: strings.Join(p.servers, " "), IsNotFound: true}
 	}
-	var failed, empty error
+	var failed, incomplete, empty error
 	for _, name := range p.names {
 		found, errs := p.queryTypes(ctx, name, types)
+		_, isInUse := hadRecords.Load(name)
 		for _, err := range errs {
 			if none, ok := errors.AsType[*noRecordsError](err); ok {
 				empty = cmp.Or(empty, notFound(name, none.describe(types)))
+			} else if isInUse || len(found) > 0 {
+				incomplete = cmp.Or(incomplete, err)
 			} else {
 				failed = cmp.Or(failed, err)
 			}
 		}
-		if len(found) > 0 {
-			return found, failed
+		if len(found) == 0 {
+			continue
 		}
+		if len(p.names) > 1 { // otherwise the targets of SRV records would pile up
+			hadRecords.Store(name, true)
+		}
+		return found, incomplete
 	}
-	return nil, cmp.Or(failed, empty, notFound(strings.Join(p.names, " "), "no such host"))
+	return nil, cmp.Or(incomplete, failed, empty, notFound(strings.Join(p.names, " "), "no such host"))
 }
 
 // queryTypes queries all the types concurrently for a fully qualified name. It returns the records, and one error

@@ -11,7 +11,8 @@
 // service name may resolve to that container alone.
 //
 // If a lookup fails, the previously discovered nodes are kept, and any nodes from the successful lookups are
-// added. A name that does not exist or has no records counts as a failure.
+// added. A name that does not exist or has no records counts as a failure. If a search domain fails and a later one has
+// records, the failure counts only if the name has had records in the failing domain since the strategy started.
 //
 // Some servers return only a subset of the records in each response: AWS Cloud Map returns at most eight. Leave pruning
 // off with such a server.
@@ -137,8 +138,9 @@ func (s *Strategy) Run(ctx context.Context, out chan<- strategy.Set) error {
 	}
 	interval := cmp.Or(s.Interval, DefaultInterval)
 	names := portNames{self: s.Self}
+	c := client{server: s.Server, hadRecords: new(sync.Map)}
 	loop := strategy.Poll{Interval: interval, Ask: func(ctx context.Context) (strategy.Set, error) {
-		set := s.ask(ctx)
+		set := s.ask(ctx, c)
 		names.distinguish(&set)
 		return set, nil
 	}}
@@ -147,22 +149,21 @@ func (s *Strategy) Run(ctx context.Context, out chan<- strategy.Set) error {
 }
 
 // ask runs all queries concurrently.
-func (s *Strategy) ask(ctx context.Context) strategy.Set {
+func (s *Strategy) ask(ctx context.Context, c client) strategy.Set {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	nodes := make([][]strategy.Node, len(s.Queries))
 	errs := make([]error, len(s.Queries))
 	var queries sync.WaitGroup
 	for i, q := range s.Queries {
-		queries.Go(func() { nodes[i], errs[i] = s.lookup(ctx, q) })
+		queries.Go(func() { nodes[i], errs[i] = s.lookup(ctx, c, q) })
 	}
 	queries.Wait()
 	return strategy.Set{Nodes: slices.Concat(nodes...), Partial: errors.Join(errs...)}
 }
 
 // lookup returns the nodes for a query. If it also returns an error, the list may be incomplete.
-func (s *Strategy) lookup(ctx context.Context, q Query) (nodes []strategy.Node, err error) {
-	c := client{server: s.Server}
+func (s *Strategy) lookup(ctx context.Context, c client, q Query) (nodes []strategy.Node, err error) {
 	targets, err := c.targets(ctx, q)
 	if len(targets) == 0 && s.fallback != "" {
 		q.Name = s.fallback

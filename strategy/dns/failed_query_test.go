@@ -2,6 +2,7 @@ package dns
 
 import (
 	"errors"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,7 +16,7 @@ func TestErrorOfOneQueryHasTheOriginOfItsNodes(t *testing.T) {
 	server := dnstest.Start(t, "web.test. 0 IN A 10.0.0.1")
 	jobs := Query{Name: "jobs.test."}
 	s := &Strategy{Basename: "app", Server: server.Addr(), Queries: []Query{{Name: "web.test."}, jobs}}
-	set := s.ask(t.Context())
+	set := s.ask(t.Context(), client{server: s.Server, hadRecords: new(sync.Map)})
 	require.Len(t, set.Nodes, 1)
 	part, ok := errors.AsType[*hosts.PartError](set.Partial)
 	require.True(t, ok, set.Partial)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -99,19 +100,35 @@ func TestFirstSearchDomainWithRecordsIsUsed(t *testing.T) {
 		}
 		return reply
 	})
-	for _, c := range []struct{ names, failed string }{
-		{"app.one.test. app.two.test. app.three.test.", ""},
-		{"app.broken.test. app.two.test. app.three.test.", "server misbehaving"},
-	} {
-		p := plan{names: strings.Fields(c.names), servers: []string{server.Addr()}, timeout: time.Minute}
-		found, err := p.lookup(t.Context(), recordTypes[TypeAddress])
+	for _, first := range []string{"app.one.test.", "app.broken.test."} {
+		p := plan{names: []string{first, "app.two.test.", "app.three.test."}, servers: []string{server.Addr()}, timeout: time.Minute}
+		found, err := p.lookup(t.Context(), recordTypes[TypeAddress], new(sync.Map))
 		require.Equal(t, []dnsmessage.ResourceBody{&dnsmessage.AResource{A: [4]byte{10, 0, 0, 2}}}, found)
-		if c.failed == "" {
-			require.NoError(t, err)
-		} else {
-			require.ErrorContains(t, err, c.failed)
-		}
+		require.NoError(t, err, first)
 	}
+}
+
+// A namesake in a later domain must not replace the nodes of a domain that fails for a while.
+func TestFailureOfSearchDomainCountsIfItHasHadRecords(t *testing.T) {
+	server := dnstest.Start(t, "app.one.test. 0 IN A 10.0.0.1", "app.two.test. 0 IN A 10.0.0.2")
+	p := plan{names: []string{"app.broken.test.", "app.one.test.", "app.two.test."}, servers: []string{server.Addr()}, timeout: time.Minute}
+	var hadRecords sync.Map
+	lookup := func(failing string) error {
+		server.Handle(func(question, reply *dns.Msg, _ bool) *dns.Msg {
+			if name := question.Question[0].Name; name == failing || name == "app.broken.test." {
+				return new(dns.Msg).SetRcode(question, dns.RcodeServerFailure)
+			}
+			return reply
+		})
+		found, err := p.lookup(t.Context(), recordTypes[TypeAddress], &hadRecords)
+		require.Len(t, found, 1)
+		return err
+	}
+	require.NoError(t, lookup(""))
+	for range 2 {
+		require.ErrorContains(t, lookup("app.one.test."), "lookup app.one.test. on ")
+	}
+	require.NoError(t, lookup(""))
 }
 
 // The next server is tried if one isn't listening, refuses the query or sends an unrelated
@@ -131,7 +148,7 @@ func TestFallsBackToNextServer(t *testing.T) {
 		servers: []string{closed.LocalAddr().String(), refusing.Addr(), forging.Addr(), good.Addr()},
 		timeout: 2 * time.Second, // how long the client waits for a valid response from the forging server
 	}
-	found, err := p.lookup(t.Context(), recordTypes[TypeA])
+	found, err := p.lookup(t.Context(), recordTypes[TypeA], new(sync.Map))
 	require.NoError(t, err)
 	require.Len(t, found, 1)
 }
@@ -343,7 +360,7 @@ func TestErrorSaysNoSuchHostOnlyIfNameDoesNotExist(t *testing.T) {
 	}
 
 	p := plan{names: []string{"srv.test.", "a.test."}, servers: []string{server.Addr()}, timeout: time.Minute}
-	found, err := p.lookup(t.Context(), recordTypes[TypeAddress])
+	found, err := p.lookup(t.Context(), recordTypes[TypeAddress], new(sync.Map))
 	require.NoError(t, err, "the search continues after a name without addresses")
 	require.Len(t, found, 1)
 }
