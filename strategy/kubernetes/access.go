@@ -192,7 +192,7 @@ func (a *api) hint(e *APIError) string {
 	if _, ok := errors.AsType[x509.CertificateInvalidError](e.Err); ok {
 		return "the server's certificate is invalid: check the clock of this machine"
 	}
-	if _, ok := errors.AsType[*net.OpError](e.Err); ok {
+	if _, ok := errors.AsType[*net.OpError](e.Err); ok || errors.Is(e.Err, errNoResponse) {
 		return "check that the API server is up, and that this machine can reach it"
 	}
 	return ""

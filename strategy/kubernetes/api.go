@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -313,11 +314,17 @@ func (s *source) ListWithContext(ctx context.Context, o meta.ListOptions) (runti
 	return list, nil
 }
 
+var errNoResponse = errors.New("no response: the connection timed out or was closed")
+
 // WatchWithContext implements cache.ListerWatcherWithContext.
 func (s *source) WatchWithContext(ctx context.Context, o meta.ListOptions) (watch.Interface, error) {
 	s.before(ctx)
 	o.Watch = true
 	w, err := s.request(&o).Watch(ctx)
+	// If the request times out or its connection closes, client-go returns an empty watch instead of the error.
+	if reflect.TypeOf(w) == reflect.TypeOf(watch.NewEmptyWatch()) {
+		err = errNoResponse
+	}
 	if err = s.report(ctx, verbWatch, err); err != nil {
 		return nil, err
 	}

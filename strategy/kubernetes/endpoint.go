@@ -37,6 +37,9 @@ func (e *endpoint) origin() string {
 	return e.object + " (not ready)"
 }
 
+// owner identifies the endpoint's pod, or its address if it has no pod.
+func (e *endpoint) owner() string { return e.namespace + "/" + cmp.Or(e.pod, e.address) }
+
 // endpoints returns the name of an object, and the endpoints in it.
 func endpoints(object any) (name string, found []endpoint, err error) {
 	switch o := object.(type) {
@@ -140,6 +143,18 @@ func inPod(p *core.Pod) []endpoint {
 	return found
 }
 
+// preferHostnames removes the endpoints without a hostname whose pod also has an endpoint with one. If several services
+// select a pod, only the one that the pod names as its subdomain lists the hostname.
+func preferHostnames(found []endpoint) []endpoint {
+	hasHostname := make(map[string]bool)
+	for _, e := range found {
+		if e.hostname != "" {
+			hasHostname[e.owner()] = true
+		}
+	}
+	return slices.DeleteFunc(found, func(e endpoint) bool { return e.hostname == "" && hasHostname[e.owner()] })
+}
+
 // nodes converts endpoints to nodes, sorted and without duplicates. It returns an error for each endpoint that yields
 // no valid name.
 func (s *Strategy) nodes(found []endpoint) (nodes []strategy.Node, nameless []error) {
@@ -199,14 +214,13 @@ func (s *Strategy) preferredFamily() Family {
 
 // skipped returns the hosts of the pods that have no endpoint left after filter, sorted by name.
 func (s *Strategy) skipped(found []endpoint) []strategy.Skipped {
-	owner := func(e endpoint) string { return e.namespace + "/" + cmp.Or(e.pod, e.address) }
 	isUsed := make(map[string]bool)
 	for _, e := range s.filter(found) {
-		isUsed[owner(e)] = true
+		isUsed[e.owner()] = true
 	}
 	var skipped []strategy.Skipped
 	for _, e := range found {
-		if isUsed[owner(e)] {
+		if isUsed[e.owner()] {
 			continue
 		}
 		host, err := s.host(e)

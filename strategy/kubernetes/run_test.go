@@ -1,7 +1,9 @@
 package kubernetes
 
 import (
+	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -11,7 +13,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"gonode/strategy"
 	"gonode/strategy/internal/strategytest"
 )
 
@@ -39,6 +43,15 @@ type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
+// writeKubeconfig returns the path of a kubeconfig for the namespace shop on a server.
+func writeKubeconfig(t *testing.T, server string) string {
+	config := filepath.Join(t.TempDir(), "config")
+	require.NoError(t, os.WriteFile(config, fmt.Appendf(nil, `{apiVersion: v1, kind: Config, current-context: a,
+		clusters: [{name: a, cluster: {server: %q}}], contexts: [{name: a, context: {cluster: a, namespace: shop}}]}`,
+		server), 0o600))
+	return config
+}
+
 func TestListsAndWatchesFakeAPIServer(t *testing.T) {
 	const slice = `{"apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "metadata": {"name": %q, "namespace": "shop", "resourceVersion": "2"},
 		"addressType": "IPv4", "endpoints": [{"addresses": [%q]}]}`
@@ -60,12 +73,8 @@ func TestListsAndWatchesFakeAPIServer(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	config := filepath.Join(t.TempDir(), "config")
-	require.NoError(t, os.WriteFile(config, fmt.Appendf(nil, `{apiVersion: v1, kind: Config, current-context: a,
-		clusters: [{name: a, cluster: {server: %q}}], contexts: [{name: a, context: {cluster: a, namespace: shop}}]}`,
-		server.URL), 0o600))
 
-	s := &Strategy{Basename: "app", Service: "web", Kubeconfig: config}
+	s := &Strategy{Basename: "app", Service: "web", Kubeconfig: writeKubeconfig(t, server.URL)}
 	r := strategytest.Run(t, s)
 	r.Until("app@10.0.0.1 app@10.0.0.2")
 	r.Stop()
@@ -74,4 +83,44 @@ func TestListsAndWatchesFakeAPIServer(t *testing.T) {
 	for _, a := range access {
 		require.NoError(t, a.Err)
 	}
+}
+
+func TestWatchWithoutResponseIsAFailure(t *testing.T) {
+	for _, cause := range []error{os.ErrDeadlineExceeded, io.EOF} {
+		a, err := (&Strategy{Service: "web", Kubeconfig: writeKubeconfig(t, "http://api.test")}).connect()
+		require.NoError(t, err)
+		a.client.Client = &http.Client{Transport: roundTripper(func(*http.Request) (*http.Response, error) { return nil, cause })}
+		m := newMirror()
+		from := &source{a, m, func(context.Context) {}}
+		_, err = from.WatchWithContext(t.Context(), meta.ListOptions{})
+		require.ErrorContains(t, err, "check that the API server is up", cause)
+		_, _, recorded := m.state()
+		require.Equal(t, err, recorded)
+	}
+}
+
+// Only the service that a pod names as its subdomain lists the pod's hostname.
+func TestSecondServiceDoesNotHideHostname(t *testing.T) {
+	headless := endpoint{address: "10.0.0.1", pod: "app-0", hostname: "app-0", service: "headless", namespace: "shop", ready: true}
+	ordinary := endpoint{address: "10.0.0.1", pod: "app-0", service: "web", namespace: "shop", ready: true}
+	otherPod := endpoint{address: "10.0.0.2", pod: "job", service: "web", namespace: "shop", ready: true}
+	follow := func(found ...endpoint) strategy.Set {
+		s := &Strategy{Basename: "app", Selector: "app=shop", Mode: ModeHostname}
+		m := newMirror()
+		m.change(func() { m.objects["all"], m.known = found, true })
+		return strategytest.Run(t, strategy.Func(func(ctx context.Context, out chan<- strategy.Set) error {
+			return s.follow(ctx, m, out)
+		})).Next()
+	}
+
+	set := follow(ordinary, headless)
+	require.Equal(t, "app@app-0.headless.shop.svc.cluster.local", strategytest.Text(set))
+	require.Empty(t, set.Warning)
+
+	require.Contains(t, follow(ordinary, headless, otherPod).Warning, "1 endpoints have no node name: 10.0.0.2")
+
+	headless.ready = false
+	set = follow(ordinary, headless)
+	require.Contains(t, set.Warning, "set not_ready")
+	require.Len(t, set.Skipped, 1)
 }

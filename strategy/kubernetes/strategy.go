@@ -241,6 +241,9 @@ func (s *Strategy) follow(ctx context.Context, m *mirror, out chan<- strategy.Se
 		if !known && err == nil {
 			continue
 		}
+		if s.Mode == ModeHostname {
+			found = preferHostnames(found)
+		}
 		nodes, nameless := s.nodes(found)
 		log.add(err, len(nodes), nameless)
 		set := strategy.Set{Nodes: nodes, Partial: err, Skipped: s.skipped(found)}
