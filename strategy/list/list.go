@@ -70,6 +70,9 @@ func parse(data []byte) ([]strategy.Node, error) {
 		return nil, fmt.Errorf("it has more than %d bytes", maxBytes)
 	}
 	text := input.Text(data) // tolerates invalid UTF-8, which may appear in the list's comments
+	if nodes := parseYAML(text); nodes != nil {
+		return nodes, nil
+	}
 	start := strings.TrimSpace(text)
 	switch {
 	case strings.HasPrefix(start, "#{"):
@@ -100,9 +103,13 @@ func parseTerm(text string) ([]strategy.Node, error) {
 // field matches a line of YAML with a key, as in the output of gonode -o yaml.
 var field = regexp.MustCompile(`^[ \t]*(?:- +)?(\w+):(?:[ \t]+(.*))?$`)
 
-// parseText parses a list in plain text or YAML. If a node name is followed by a word without an @, that word is the
-// node's address.
+// addressFirst matches a list item that has its address field in the line before its name field.
+var addressFirst = regexp.MustCompile(`(?m)^([ \t]*- +)(address:.*)(\n[ \t]+)((?:name|node):.*)`)
+
+// parseText parses a list in plain text, or one that resembles YAML but that parseYAML doesn't accept. If a node name is
+// followed by a word without an @, that word is the node's address.
 func parseText(text string) ([]strategy.Node, error) {
+	text = addressFirst.ReplaceAllString(text, "$1$4$3$2") // an address belongs to the name before it
 	var nodes []strategy.Node
 	isOutput := strings.HasPrefix(strings.TrimSpace(strings.TrimPrefix(text, "---")), "v: ")
 	number := 0

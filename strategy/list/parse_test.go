@@ -59,6 +59,45 @@ func TestParse(t *testing.T) {
 	}
 }
 
+func TestParseYAML(t *testing.T) {
+	for name, c := range map[string]struct{ list, want string }{
+		"sorted keys":        {"- name: a@h\n- address: h:1\n  name: b@h\n", "a@h b@h=h:1"},
+		"address first":      {"---\n- address: h:1\n  # the first\n  node: a@h\n- b@h\n", "a@h=h:1 b@h"},
+		"null address":       {"- address: null\n  name: a@h\n", "a@h"},
+		"below a key":        {"nodes:\n  - a@h\n  - {address: 'h:1', name: b@h}\n", "a@h b@h=h:1"},
+		"flow list":          {"[a@h, b@h]", "a@h b@h"},
+		"flow mappings":      {"- {name: a@h}\n- {name: b@h, address: \"[::1]:1\"}", "a@h b@h=[::1]:1"},
+		"below several keys": {"web:\n- name: a@h\njobs:\n- address: h:1\n  name: b@h\n", "a@h b@h=h:1"},
+		"several documents":  {"- a@h\n---\n- b@h\n", "a@h b@h"},
+
+		// YAML rejects these lists, or doesn't read them as nodes.
+		"tabs":                     {"- name: a@h\n\taddress: h:1\n", "a@h=h:1"},
+		"tabs and sorted keys":     {"- name: a@h\n- address: h:1\n\tname: b@h\n", "a@h b@h=h:1"},
+		"final colon":              {"- a@fd00::\n- b@h", "a@fd00:: b@h"},
+		"brackets":                 {"- name: a@h\n  address: [::1]:9100\n", "a@h=[::1]:9100"},
+		"brackets and sorted keys": {"- name: a@h\n- address: [::1]:9100\n  name: b@h\n", "a@h b@h=[::1]:9100"},
+		"address after the name":   {"- a@h h:1\n- b@h", "a@h=h:1 b@h"},
+		"address as an item":       {"- name: a@h\n- address: h:1\n- name: b@h", "a@h=h:1 b@h"},
+		"two names":                {"- name: a@h\n  node: b@h", "a@h b@h"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			nodes, err := parse([]byte(c.list))
+			require.NoError(t, err)
+			require.Equal(t, c.want, short(nodes))
+		})
+	}
+}
+
+func TestDamagedYAMLIsAnError(t *testing.T) {
+	for _, list := range []string{
+		"[a@h, b]", "[a@h, b@h", "[a@h]\nb@h", "[a@h, null]", "[[a@h]]", "- {name: a@h, port: 1}", "- {address: 'h:1'}",
+		"- {name: a@h, name: b@h}", "- {name: a@h, address: h}", "a@h:\n- b@h", "errors: []", "{nodes: [a@h]}",
+	} {
+		_, err := parse([]byte(list))
+		require.Error(t, err, list)
+	}
+}
+
 // TestParsesGonodeOutput parses the output of "gonode discover", "gonode members" and the /members endpoint.
 func TestParsesGonodeOutput(t *testing.T) {
 	type node struct {

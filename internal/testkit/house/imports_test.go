@@ -40,7 +40,7 @@ var modules = map[string][]string{
 	"github.com/jackc/pgx/v5/pgconn":         {"strategy/postgres"},
 	"github.com/prometheus/client_golang":    {"daemon"},
 	"github.com/spf13":                       {"cmd/gonode", "daemon/service", "internal/cli"},
-	"go.yaml.in/yaml/v3":                     {"daemon/config", "internal/cli/output"},
+	"go.yaml.in/yaml/v3":                     {"daemon/config", "internal/cli/output", "strategy/list"},
 	"go.opentelemetry.io/otel":               {"node/nodeotel"},
 	"golang.org/x/crypto/x509roots/fallback": {"cmd/gonode"},
 	"golang.org/x/net/dns/dnsmessage":        {"strategy/dns"},
