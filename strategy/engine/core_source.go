@@ -139,11 +139,11 @@ func (c *core) answered(name string, set strategy.Set, now time.Time) {
 	confirms := slices.Equal(set.Skipped, s.skipped)
 	s.skipped = set.Skipped
 	err := set.Partial
-	if err != nil {
-		s.Failures++
-	} else {
+	if err == nil {
 		s.Answers++
 		s.hasAnswered = true
+	} else if !errors.Is(err, strategy.ErrPending) {
+		s.Failures++
 	}
 	if err != nil && !isContained(err) {
 		s.suspect = nil

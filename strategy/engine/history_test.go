@@ -103,4 +103,6 @@ func TestPendingSourceIsNotReportedAsFailing(t *testing.T) {
 		require.Equal(t, c.decided, s.decided())
 		require.Equal(t, c.partial, s.core.sources[name].err)
 	}
+	require.EqualValues(t, 2, s.core.sources[name].Answers)
+	require.EqualValues(t, 1, s.core.sources[name].Failures)
 }

@@ -86,7 +86,7 @@ type SourceStatus struct {
 	Form *form.Status `json:"form,omitempty"`
 
 	Answers  uint64 `json:"-"` // number of complete results
-	Failures uint64 `json:"-"` // number of errors and partial results
+	Failures uint64 `json:"-"` // number of errors and partial results, except for strategy.ErrPending
 }
 
 // An Explanation describes why a node is or is not connected.
