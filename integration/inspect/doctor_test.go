@@ -182,6 +182,28 @@ func TestDoctorExplainsClusterMisconfiguration(t *testing.T) {
 	})
 }
 
+func TestDoctorExplainsLongNameWithoutDot(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		start := func(flag, name string) *beam.Node {
+			return c.Beam(name, func(o *beam.Options) {
+				o.Name = ""
+				o.Args = []string{flag, name + "@localhost", "-start_epmd", "false", "-kernel", "inet_dist_use_interface", "{127,0,0,1}"}
+			})
+		}
+		shop := start("-name", "shop")
+		start("-name", "web")
+		start("-sname", "a")
+		start("-sname", "b")
+		harness.Eval(t, shop, "false", "net_kernel:connect_node(web@localhost)")
+		c.VerifyDiagnoses(
+			harness.Diagnosis{"two nodes", "--no-trace shop@localhost web@localhost", 1, "name_form", "a host without a dot"},
+			harness.Diagnosis{"one node", "--no-trace shop@localhost", 0, "name_form", "a host without a dot"},
+			harness.Diagnosis{"short names need no dot", "--no-trace a@localhost b@localhost", 1, "mesh_hole", ""},
+		)
+	})
+}
+
 // The test uses the oldest and the newest release, because OTP 26 and later refuse connections from OTP 23.
 func TestDoctorDetectsIncompatibleReleases(t *testing.T) {
 	needs.Long(t)

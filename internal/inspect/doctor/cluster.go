@@ -74,6 +74,11 @@ func (d *Doctor) mesh(ctx context.Context, c health.Cluster, via map[string]*sur
 	case len(c.Gaps) == 0 && len(checked) > 0:
 		found = append(found, ok("mesh", "", describeFullMesh(checked)))
 	}
+	if len(checked) == 1 { // a single node has no gap that would show the problem
+		if why := illegalName(byName[checked[0]]); why != "" {
+			found = append(found, note("mesh", checked[0], causeNameForm, why+": "+fixIllegalName))
+		}
+	}
 	return found
 }
 
@@ -123,6 +128,11 @@ func findMismatch(a, b *health.Node) (f Finding, found bool) {
 	if why := form.Incompatible(release(older), release(newer)); why != "" {
 		return gapFinding(a, b, causeFlags, why, "upgrade "+older.Name+" to OTP 24 or later"), true
 	}
+	for _, n := range []*health.Node{a, b} {
+		if why := illegalName(n); why != "" {
+			return gapFinding(a, b, causeNameForm, why, fixIllegalName), true
+		}
+	}
 	if dist.CompareNames(a.Name, b.Name) != nil {
 		const fix = "start both with erl -name, or both with -sname"
 		return gapFinding(a, b, causeNameForm, "one has a long name, the other a short one", fix), true
@@ -132,6 +142,17 @@ func findMismatch(a, b *health.Node) (f Finding, found bool) {
 		return gapFinding(a, b, causeCookie, form.DifferentCookies, fix), true
 	}
 	return Finding{}, false
+}
+
+const fixIllegalName = "put an IP address or a host with a dot after the @, or start all nodes with -sname"
+
+// illegalName describes the problem of a node that was started with -name, but has a short name. Erlang starts such a node
+// without a warning. For other nodes, illegalName returns "".
+func illegalName(n *health.Node) string {
+	if !n.Scan.Settings.LongNames || dist.LongName(n.Name) {
+		return ""
+	}
+	return n.Name + " was started with -name, and with that flag Erlang refuses to connect to a host without a dot"
 }
 
 // cookiesDiffer reports whether both cookies are known, and differ.

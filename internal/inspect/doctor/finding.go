@@ -10,7 +10,7 @@ const (
 
 // The values of Finding.Cause. Scripts depend on them.
 const (
-	causeNameForm      = "name_form"      // one name is long, the other short
+	causeNameForm      = "name_form"      // one name is long and the other short, or a long name has no dot
 	causeDNS           = "dns"            // the host name has no address
 	causeHostLoopback  = "host_loopback"  // this host's name resolves only to loopback addresses
 	causeNoEPMD        = "no_epmd"        // nothing listens on epmd's port

@@ -165,6 +165,7 @@ type Settings struct {
 	TickTime     int64 `json:"tick_time,omitempty"`         // net_ticktime in seconds; 0 if unknown
 	Strict       bool  `json:"strict,omitempty"`            // prevent_overlapping_partitions
 	NoConnectAll bool  `json:"alone,omitempty" etf:"alone"` // -connect_all false
+	LongNames    bool  `json:"-" etf:"long_names"`          // started with -name rather than -sname
 	Cookie       int64 `json:"-"`                           // a 27-bit hash of the cookie; 0 if unknown
 }
 

@@ -16,6 +16,7 @@ Settings = fun() ->
     #{settings => #{
         tick_time => TickTime(),
         strict => Strict,
+        long_names => net_kernel:longnames() =:= true,
         alone => not ConnectAll,
         cookie => erlang:phash2(erlang:get_cookie())
     }}
