@@ -78,6 +78,21 @@ func TestDiscoverListsEachSRVRecordOfOneHost(t *testing.T) {
 	require.Contains(t, nodes[1], "-9102@one.test dns one.test:9102")
 }
 
+func TestDiscoverNotesAssumedNames(t *testing.T) {
+	server := dnstest.Start(t, "app.test. 60 IN A 127.0.0.1", "app.test. 60 IN SRV 0 0 9100 one.test.")
+	notes := func(more ...string) string {
+		args := []string{"discover", "--strategy", "dns", "-O", "server=" + server.Addr(), "-O", "query=app.test."}
+		code, _, stderr := runCommand(t, append(args, more...)...)
+		require.Zero(t, code, stderr)
+		return stderr
+	}
+	require.Contains(t, notes("--epmd-port", strconv.Itoa(freeport.Get())),
+		"topology dns only assumes the name gonode@127.0.0.1: there is no response from epmd on that host")
+	require.Contains(t, notes("-O", "type=SRV", "-O", "use_port=true"),
+		"topology dns only assumes the name gonode@one.test: the node at one.test:9100 reports its name when it is connected")
+	require.NotContains(t, notes("-O", "basename=shop"), "assumes")
+}
+
 func TestDiscoverByHTTP(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/nodes" {

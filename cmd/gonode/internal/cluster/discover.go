@@ -201,11 +201,16 @@ func foundView() output.View[foundNode] {
 		}}
 }
 
-// reportProblems prints what the strategies have skipped, their warnings and their errors. It returns the first error.
+// reportProblems prints what the strategies have assumed or skipped, their warnings and their errors. It returns the first error.
 func reportProblems(a *cli.App, results []discovered) error {
 	var first error
 	for _, r := range results {
 		name := r.topology.Name
+		for _, n := range r.set.Nodes {
+			if strategy.IsPattern(n.Basename) {
+				a.Notef("topology %s only assumes the name %s: %s", name, n.Name, whyAssumed(n))
+			}
+		}
 		for _, s := range r.set.Skipped {
 			a.Notef("topology %s skips %s: %s", name, s.Name, s.Reason)
 		}
@@ -220,6 +225,14 @@ func reportProblems(a *cli.App, results []discovered) error {
 		}
 	}
 	return first
+}
+
+// whyAssumed explains why a strategy had to guess the name of n.
+func whyAssumed(n strategy.Node) string {
+	if n.Address != "" {
+		return "the node at " + n.Address + " reports its name when it is connected"
+	}
+	return "there is no response from epmd on that host"
 }
 
 // runOnce runs a strategy until it has a result. If settle is not 0, it instead collects nodes for that duration.
