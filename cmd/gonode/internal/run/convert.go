@@ -149,6 +149,8 @@ func (c *converter) topology(t elixir.Topology) bool {
 			return c.leaveOut("DNSCluster", "its query is "+query.Text)
 		}
 		options = c.fromDNSCluster(options)
+		c.notef("topologies.%s: DNSCluster connects only nodes with the same basename (the part before the @), but "+
+			"form: true connects all nodes that a query finds, unless basename is set", c.name)
 	}
 	module, ok := options.Get("strategy")
 	if !ok {

@@ -61,8 +61,10 @@ func importCommand(a *cli.App) *cobra.Command {
 				return fmt.Errorf("write the output: %w", err)
 			}
 			if c.isShared {
-				a.Notef("the topologies have cluster: %s, so that their nodes are one cluster, as with the library; "+
+				a.Notef("the topologies have cluster: %s, so that their nodes are one cluster; "+
 					"remove that key from those whose nodes should stay separate", sharedCluster)
+				a.Notef("if the file chooses its topologies with if or case, all branches were converted: " +
+					"remove the topologies that this deployment doesn't use, or their nodes become part of the cluster")
 			}
 			a.Notef("set name to a node name that your nodes can reach, such as go@10.1.2.3")
 			a.Notef("if you remove the library, add form: true to each topology, so that the Go node connects your nodes " +
