@@ -39,6 +39,11 @@ func TestFileErrorsIncludePositionValueAndRemedy(t *testing.T) {
 		{"hooks:\n  time_out: 3", `f.yaml:2:3: unknown key "time_out" in hooks: did you mean timeout?`},
 		{"hooks:\n  zzz: 3", `f.yaml:2:3: unknown key "zzz" in hooks: want one of timeout, concurrency, secret_file, run`},
 		{"cookie: xyzzy", "f.yaml:1:1: unknown key \"cookie\": did you mean cookie_file?"},
+		{"http.listen: 9140", `f.yaml:1:1: unknown key "http.listen": did you mean listen in the section http?`},
+		{"http_listen: 9140", `f.yaml:1:1: unknown key "http_listen": did you mean listen in the section http?`},
+		{"tls.crt: a", `f.yaml:1:1: unknown key "tls.crt": did you mean cert in the section tls?`},
+		{"topologies.a.basename: b", `f.yaml:1:1: unknown key "topologies.a.basename": did you mean the section topologies?`},
+		{"epmd.port: 1", `f.yaml:1:1: unknown key "epmd.port": did you mean epmd_port?`},
 		{"permissions: [{nods: a}]", `f.yaml:1:16: unknown key "nods" in permissions[0]: did you mean nodes?`},
 
 		// Values.

@@ -13,6 +13,7 @@ import (
 	"gonode/epmd"
 	"gonode/internal/inspect/survey"
 	"gonode/internal/util/input"
+	"gonode/internal/util/nearest"
 	"gonode/node"
 	"gonode/strategy"
 	"gonode/strategy/engine"
@@ -69,6 +70,30 @@ func key(p any, parse func(reflect.Value, string) error, tag string) option {
 // group returns an option whose value is a mapping with the given keys.
 func group(name, help string, options ...option) option {
 	return option{Key: Key{Name: name, Help: help}, parts: options}
+}
+
+// hint suggests a key in place of an unknown one. known lists the names of o.parts. A name such as http.listen refers to
+// a key in a section, even if it contains the name of a key outside of it.
+func (o option) hint(name string, known []string) string {
+	if nearest.Typo(name, known) != "" {
+		return input.Hint(name, known)
+	}
+	for _, section := range o.parts {
+		isSection := section.parts != nil || section.Name == "topologies"
+		rest, ok := strings.CutPrefix(strings.ToLower(name), section.Name)
+		if !isSection || !ok {
+			continue
+		}
+		var nested []string
+		for _, part := range section.parts {
+			nested = append(nested, part.Name)
+		}
+		if near := nearest.Word(rest, nested); near != "" {
+			return fmt.Sprintf("did you mean %s in the section %s?", near, section.Name)
+		}
+		return fmt.Sprintf("did you mean the section %s?", section.Name)
+	}
+	return input.Hint(name, known)
 }
 
 // options returns the top-level keys of the configuration file.

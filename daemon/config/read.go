@@ -320,7 +320,7 @@ func (o option) find(name, where string) (int, error) {
 	if where != "" {
 		where = " in " + where
 	}
-	return -1, fmt.Errorf("unknown key %s%s: %s", input.Quote(name), where, input.Hint(name, known))
+	return -1, fmt.Errorf("unknown key %s%s: %s", input.Quote(name), where, o.hint(name, known))
 }
 
 // check calls the Check method of a strategy or of a program's own settings, if all options are valid. An error that isn't
