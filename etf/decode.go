@@ -54,6 +54,10 @@ type Reader struct {
 	erlangSyntax  bool // see WithErlangSyntax
 	isDecimal     bool // the current field is tagged "decimal", so a number may be decoded into a string
 
+	// isOptions is set inside the options argument of a service's function. It is like strict, except that an Elixir struct
+	// may have unknown keys.
+	isOptions bool
+
 	// wrapper is set if the next struct is decoded on behalf of another type: it is pgtype.Point, for example, while the
 	// point's Vec2 is decoded. A map whose keys match none of the struct's fields is then rejected.
 	wrapper reflect.Type

@@ -148,7 +148,8 @@ func (r *Reader) eachProperty(t reflect.Type, f func(key int) error) (entryCount
 	if counts.isOtherList() {
 		return counts, r.mismatch(at, t)
 	}
-	if err == nil && r.strict && counts.keyless > 0 {
+	isStrict := r.strict || r.isOptions
+	if err == nil && isStrict && counts.keyless > 0 {
 		return counts, r.mismatch(at, t)
 	}
 	return counts, err

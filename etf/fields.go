@@ -49,6 +49,7 @@ type fieldInfo struct {
 	isRest     bool
 	required   bool // decoding fails if the key is missing
 	strict     bool // see DisallowUnknownFields
+	isOptions  bool // the field has the internal tag gonode:"options"; see Reader.isOptions
 	isDecimal  bool // the field is tagged "decimal"
 	notInJSON  bool // the field, or an embedded struct that contains it, has the tag json:"-"
 	isShadowed bool // an outer field has the same JSON name
@@ -173,6 +174,7 @@ func (info *structInfo) collectField(t reflect.Type, f reflect.StructField, inde
 		goName:    f.Name,
 		jsonName:  cmp.Or(jsonName, f.Name),
 		notInJSON: notInJSON,
+		isOptions: f.Tag.Get("gonode") == "options",
 		index:     index,
 		encode:    lazyEncoder(f.Type),
 		decode:    lazyDecoder(f.Type),
@@ -257,11 +259,16 @@ func (info *structInfo) setStructTag(t reflect.Type, tag string) error {
 func (f *fieldInfo) store(r *Reader, v reflect.Value) error {
 	v, err := f.in(v)
 	if err == nil {
-		strict, isDecimal := r.strict, r.isDecimal
+		strict, isOptions, isDecimal := r.strict, r.isOptions, r.isDecimal
+		if f.isOptions {
+			module, _ := r.module()
+			r.isOptions = module == "" // an Elixir struct is data, along with everything in it
+		}
 		r.strict = strict || f.strict
 		r.isDecimal = f.isDecimal
 		err = f.decode()(r, v)
 		r.strict = strict
+		r.isOptions = isOptions
 		r.isDecimal = isDecimal
 	}
 	if err != nil {
@@ -446,6 +453,9 @@ func (info *structInfo) decodeMap(r *Reader, v reflect.Value) error {
 		return err
 	}
 	if r.in.Err() == nil { // the keys of invalid data are incomplete
+		if err := info.checkOptions(r, &keys); err != nil {
+			return err
+		}
 		if info.isForOtherType(&keys, entries, wrapper != nil) {
 			return r.mismatch(at, cmp.Or(wrapper, info.typ))
 		}
@@ -482,7 +492,8 @@ func (info *structInfo) readModule(r *Reader, rest *Map) error {
 func (info *structInfo) skipUnknown(r *Reader, key int) error {
 	if r.strict {
 		r.in.Seek(key)
-		return info.unknown(r, r.Term())
+		term := r.Term()
+		return r.unknownKey(term, info.nearestName(term))
 	}
 	if info.hasHiddenData() {
 		r.in.Seek(key)

@@ -58,6 +58,19 @@ func (info *structInfo) isForOtherType(keys *keySet, entries entryCounts, isWrap
 	return keys.isStruct || info.isValue || info.hasHiddenData()
 }
 
+// checkOptions returns an error if options have an unknown key. Elixir's compiler has already checked the keys of a struct.
+func (info *structInfo) checkOptions(r *Reader, keys *keySet) error {
+	if !r.isOptions || keys.isStruct || keys.count == 0 {
+		return nil
+	}
+	key := r.reread(keys.ignored[0])
+	if near := info.nearestName(key); near != "" {
+		return r.unknownKey(key, near)
+	}
+	return valueErrorf("unknown key %s: a trailing pointer parameter holds options, so only an Elixir struct may have other keys",
+		r.keyText(key))
+}
+
 // checkMissing returns an error if the struct v can't do without one of the keys that the map lacks.
 func (info *structInfo) checkMissing(r *Reader, v reflect.Value, keys *keySet) error {
 	if keys.isComplete() {
@@ -156,11 +169,11 @@ func (info *structInfo) names() []string {
 	return names
 }
 
-// unknown returns the error for a key that matches no field.
-func (info *structInfo) unknown(r *Reader, key any) error {
+// nearestName returns the key of the field that an unknown key resembles, or "".
+func (info *structInfo) nearestName(key any) string {
 	var name string
 	_ = Convert(key, &name) // name stays empty if the key isn't text
-	return r.unknownKey(key, nearest.Word(name, info.names()))
+	return nearest.Word(name, info.names())
 }
 
 // unknownKey returns the error for an unknown key. near is the key that may have been meant, or empty.

@@ -125,7 +125,8 @@ func (s *Specs) acceptStruct(a acceptor) TypeSpec {
 		return typeOf("term")
 	}
 	field := func(f *fieldInfo) TypeSpec {
-		return s.accept(acceptor{typ: typeAt(a.typ, f.index), strict: a.strict || f.strict, decimal: f.isDecimal})
+		strict := a.strict || f.strict || f.isOptions
+		return s.accept(acceptor{typ: typeAt(a.typ, f.index), strict: strict, decimal: f.isDecimal})
 	}
 	if info.isTuple {
 		return info.tupleSpec(field)

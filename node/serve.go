@@ -111,9 +111,13 @@ type Method struct {
 // argument cannot be decoded into its Go type.
 //
 // Callers may omit trailing arguments whose parameters are pointers, and the function then receives nil. If such a
-// parameter points to a struct, the struct holds options: callers pass a keyword list or a map, and a misspelled key
+// parameter points to a struct, the struct holds options: callers pass a keyword list or a map, and an unknown key
 // is an error. You can therefore add options and trailing pointer parameters without breaking existing callers.
 // Deploy the new service before the callers that use these additions.
+//
+// Such a parameter also accepts an Elixir struct, such as an Ecto schema or a protobuf message, and then ignores unknown
+// keys, as a parameter that isn't a pointer does. Dialyzer may object to that call, because the generated typespec lists
+// only the keys of the Go struct.
 //
 // Functions that do not return a stream can also be invoked with a cast, in which case results are discarded and errors
 // are logged. [OnMessage] receives only plain messages, and no casts, not even those to unknown functions.

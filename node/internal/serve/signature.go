@@ -148,23 +148,23 @@ func (m *method) setRequests() error {
 	}}
 	m.requests = append(m.requests, reflect.StructOf(fields))
 	for i, t := range m.Params {
-		tag := m.names[i]
+		tag := `etf:"` + m.names[i] + `"`
 		if m.takesOptions(i) {
-			tag += ",strict"
+			tag += ` gonode:"options"`
 		}
 		if m.upload != nil && m.upload.index == i {
 			t = reflect.TypeFor[etf.Raw]() // see newUploadCall
 		}
 		fields = append(fields, reflect.StructField{
-			Name: fmt.Sprintf("P%d", i), Type: t, Tag: reflect.StructTag(`etf:"` + tag + `"`),
+			Name: fmt.Sprintf("P%d", i), Type: t, Tag: reflect.StructTag(tag),
 		})
 		m.requests = append(m.requests, reflect.StructOf(fields))
 	}
 	return etf.CheckType(m.requests[len(m.Params)])
 }
 
-// takesOptions reports whether parameter i is an optional struct. Unknown keys in such a struct are rejected, because a
-// caller that misspells an option would otherwise silently get its default value.
+// takesOptions reports whether parameter i is an optional struct. Unknown keys in a map or keyword list are then rejected,
+// because a caller that misspells an option would otherwise silently get its default value.
 func (m *method) takesOptions(i int) bool {
 	t := m.Params[i]
 	return i >= m.required && t.Elem().Kind() == reflect.Struct
