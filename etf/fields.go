@@ -26,6 +26,7 @@ type structInfo struct {
 	fields     []fieldInfo
 	rest       *fieldInfo     // collects the map entries that match no field; may be nil
 	former     map[string]int // maps legacy keys, which older peers may still send, to field indexes
+	protoNames map[string]int // maps the names in a .proto file to field indexes; only used for decoding
 	isKeywords bool           // encode as a keyword list instead of a map
 
 	typ          reflect.Type
@@ -43,6 +44,7 @@ type fieldInfo struct {
 	goName     string
 	jsonName   string
 	former     string // the key in earlier versions of gonode; empty if a tag sets the key
+	protoName  string // the name in a .proto file; empty if the field isn't generated
 	index      []int  // as for reflect.Value.FieldByIndex
 	omitEmpty  bool
 	omitZero   bool
@@ -77,6 +79,7 @@ func structInfoOf(t reflect.Type) (*structInfo, error) {
 		return nil, err
 	}
 	info.addFormerNames()
+	info.addProtoNames()
 	info.hideShadowedInJSON()
 	info.findUnexported(t, nil, nil)
 	info.isExtendable = isExtendable(t)
@@ -173,6 +176,7 @@ func (info *structInfo) collectField(t reflect.Type, f reflect.StructField, inde
 		name:      gen.Atom(name),
 		goName:    f.Name,
 		jsonName:  cmp.Or(jsonName, f.Name),
+		protoName: protoName(f),
 		notInJSON: notInJSON,
 		isOptions: f.Tag.Get("gonode") == "options",
 		index:     index,

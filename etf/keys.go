@@ -200,18 +200,18 @@ func (info *structInfo) readKey(r *Reader) (i int, isModule bool) {
 	case tag == tagAtomCacheRef && int(second) < len(r.d.Atoms):
 		r.in.Skip2()
 		name, _ := r.d.Atoms[second].(gen.Atom)
-		return info.find(string(name)), name == structKey
+		return info.match(string(name)), name == structKey
 	case tag == tagSmallAtomUTF8:
 		r.in.Skip2()
 		name := r.in.Bytes(int(second))
-		return info.find(string(name)), string(name) == string(structKey)
+		return info.match(string(name)), string(name) == string(structKey)
 	}
 	term := r.Term()
 	if a, ok := term.(gen.Atom); ok {
-		return info.find(string(a)), a == structKey
+		return info.match(string(a)), a == structKey
 	}
 	if text, ok := Text(term); ok {
-		return info.find(text), false
+		return info.match(text), false
 	}
 	return -1, false
 }
@@ -224,6 +224,17 @@ func (info *structInfo) find(name string) int {
 		}
 	}
 	if i, ok := info.former[name]; ok {
+		return i
+	}
+	return -1
+}
+
+// match is like find for a key that has been received, which may also be the name of a field in a .proto file.
+func (info *structInfo) match(name string) int {
+	if i := info.find(name); i >= 0 {
+		return i
+	}
+	if i, ok := info.protoNames[name]; ok {
 		return i
 	}
 	return -1

@@ -46,6 +46,32 @@ func isOpaqueMessage(t reflect.Type) bool {
 	})
 }
 
+// protoName returns the name that a generated field has in its .proto file, or "". The Go name doesn't determine it:
+// K8SNamespace may stand for k8s_namespace or k8_s_namespace.
+func protoName(f reflect.StructField) string {
+	for part := range strings.SplitSeq(f.Tag.Get("protobuf"), ",") {
+		if name, ok := strings.CutPrefix(part, "name="); ok {
+			return name
+		}
+	}
+	return f.Tag.Get("protobuf_oneof")
+}
+
+// protoTag returns a tag that gives a synthetic field the same protoName as f.
+func protoTag(f reflect.StructField) reflect.StructTag {
+	return reflect.StructTag(`protobuf:"name=` + protoName(f) + `"`)
+}
+
+// addProtoNames lets each generated field also match its name in the .proto file.
+func (info *structInfo) addProtoNames() {
+	info.protoNames = make(map[string]int)
+	for i, f := range info.fields {
+		if f.protoName != "" {
+			info.protoNames[f.protoName] = i
+		}
+	}
+}
+
 // checkExtensions returns an error if v is or embeds a message with protobuf extensions, which can't be encoded as map keys.
 func checkExtensions(v reflect.Value) error {
 	field, ok := v.Type().FieldByName("extensionFields")
@@ -184,6 +210,7 @@ func (m *opaqueAdapter) store(r *Reader, v reflect.Value) error {
 
 // accessorsOf returns a struct field and an accessor for each pair of GetX and SetX methods of a message.
 func accessorsOf(message reflect.Type) (fields []reflect.StructField, accessors []accessor) {
+	tags := hiddenTags(message.Elem())
 	for set := range message.Methods() {
 		name, isSetter := strings.CutPrefix(set.Name, "Set")
 		get, hasGetter := message.MethodByName("Get" + name)
@@ -201,11 +228,32 @@ func accessorsOf(message reflect.Type) (fields []reflect.StructField, accessors 
 		}
 		// Trim underscores from the key, because protoc names the getter Get_Name if GetName is taken. Prefix the field name
 		// with X, because _Name would be unexported.
-		key := snakeCase(strings.Trim(name, "_"))
-		fields = append(fields, reflect.StructField{Name: "X" + name, Type: t, Tag: reflect.StructTag(`etf:"` + key + `"`)})
+		trimmed := strings.Trim(name, "_")
+		tag := reflect.StructTag(`etf:"`+snakeCase(trimmed)+`" `) + tags[trimmed]
+		fields = append(fields, reflect.StructField{Name: "X" + name, Type: t, Tag: tag})
 		accessors = append(accessors, a)
 	}
 	return fields, accessors
+}
+
+// hiddenTags returns the protoTag of each field of an opaque message, including the alternatives of its oneofs. The keys are
+// the Go names without surrounding underscores.
+func hiddenTags(message reflect.Type) map[string]reflect.StructTag {
+	tags := make(map[string]reflect.StructTag)
+	add := func(f reflect.StructField) {
+		name := strings.TrimPrefix(f.Name, "xxx_hidden_")
+		tags[strings.Trim(name, "_")] = protoTag(f)
+	}
+	for f := range message.Fields() {
+		if !isOneof(message, f) {
+			add(f)
+			continue
+		}
+		for _, alternative := range oneofTypes(message, f) {
+			add(alternative.Field(0))
+		}
+	}
+	return tags
 }
 
 // areAccessors reports whether two methods have the signatures func() T and func(T).
@@ -256,7 +304,8 @@ func newOneofDecoder(message reflect.Type, f reflect.StructField) decodeFunc {
 		types := oneofTypes(message, f)
 		fields := make([]reflect.StructField, len(types))
 		for i, t := range types {
-			fields[i] = reflect.StructField{Name: t.Field(0).Name, Type: reflect.PointerTo(t.Field(0).Type)}
+			field := t.Field(0)
+			fields[i] = reflect.StructField{Name: field.Name, Type: reflect.PointerTo(field.Type), Tag: protoTag(field)}
 		}
 		return types, reflect.StructOf(fields)
 	})

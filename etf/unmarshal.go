@@ -48,6 +48,9 @@ import (
 // and maps are replaced, not merged. An association that Ecto has not loaded is an error, so preload it or leave out
 // the field.
 //
+// A field of a protobuf message also matches its name in the .proto file, such as volume_24h. [Marshal] and typespecs use
+// only the key that is derived from the Go name, which is volume_24_h for Volume_24H.
+//
 // A keyword list may be any property list, as in Erlang's proplists module, where an atom stands for {Atom, true}. Terms
 // without a key are ignored if another entry sets a field of the struct, or, for a map or a rest field, if the list has a
 // pair. Otherwise they are an error, as in [:ok, %{name: "x"}]. So is a list of records.
