@@ -81,6 +81,7 @@ func describe(f reflect.StructField, to reflect.Value, parse func(reflect.Value,
 		o.Type += ",..."
 	}
 	if kind == ownSection {
+		o.literal = isFreeText(t, tag)
 		o.preset = o.Default != "" && !isDescription(o.Default)
 		if o.Default == "" && !o.secret {
 			o.Default = zeroValue(o.Type)
@@ -88,6 +89,14 @@ func describe(f reflect.StructField, to reflect.Value, parse func(reflect.Value,
 	}
 	o.Type = cmp.Or(tag.Get("type"), o.Type)
 	return o
+}
+
+// isFreeText reports whether a field of type t stores any string that it is given, instead of interpreting it.
+func isFreeText(t reflect.Type, tag reflect.StructTag) bool {
+	if _, parsesItself := reflect.New(t).Interface().(encoding.TextUnmarshaler); parsesItself {
+		return false
+	}
+	return t.Kind() == reflect.String && tag.Get("oneof") == "" && tag.Get("content") != "true"
 }
 
 // isDescription reports whether a default is a description in parentheses instead of a value.

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"log/slog"
 	"os"
 	"path/filepath"
 	"testing"
@@ -161,4 +162,43 @@ func TestDurationInProgramSettingsMayBeZero(t *testing.T) {
 	}
 	_, err := Merge(nil, Own(new(settings)), layer(t, "f.yaml", "app: {interval: 0s}"))
 	require.ErrorContains(t, err, `app.interval is "0s"`)
+}
+
+func TestDefaultsAndQuotedStringsInProgramSettingsAreNotCleaned(t *testing.T) {
+	type settings struct {
+		Text  string     `config:"text" default:":memory:"`
+		File  string     `config:"file" default:":memory:" path:"true"`
+		Tags  []string   `config:"tags" default:":a, :b"`
+		Mode  string     `config:"mode" oneof:"fast slow"`
+		Level slog.Level `config:"level"`
+	}
+	read := func(l *Layer) settings {
+		var s settings
+		_, err := Merge(nil, Own(&s), l)
+		require.NoError(t, err)
+		return s
+	}
+	require.Equal(t, settings{Text: ":memory:", File: ":memory:", Tags: []string{":a", ":b"}}, read(&Layer{}))
+
+	for written, want := range map[string]string{
+		`":fast"`:      ":fast",
+		`', '`:         ", ",
+		`"\t"`:         "\t",
+		`'"a"'`:        `"a"`,
+		`"{10,0,0,1}"`: "{10,0,0,1}",
+		`:fast`:        "fast",
+		`:"a b"`:       "a b",
+		">\n    a":     "a",
+	} {
+		require.Equal(t, want, read(layer(t, "f.yaml", "app:\n  text: "+written+"\n")).Text, written)
+	}
+	require.Equal(t, "fast", read(given(t, Value{Key: "app.text", Text: `":fast"`})).Text)
+
+	s := read(layer(t, "f.yaml", `app: {tags: [":a", :b], mode: ":fast", level: ":warn"}`))
+	require.Equal(t, []string{":a", "b"}, s.Tags)
+	require.Equal(t, "fast", s.Mode)
+	require.Equal(t, slog.LevelWarn, s.Level)
+
+	_, err := Merge(nil, Own(new(settings)), layer(t, "f.yaml", `app: {text: ""}`))
+	require.ErrorContains(t, err, "want a non-empty string")
 }

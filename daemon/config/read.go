@@ -41,6 +41,7 @@ type option struct {
 	command bool // a list with a program and its arguments
 	pairs   bool // a list of name=value strings, which may also be written as a mapping
 	preset  bool // if no layer sets a value, parse Default and store it
+	literal bool // a string in a program's own settings, which isn't cleaned if the value is exact
 }
 
 // maxErrors is the approximate number of errors after which reading stops.
@@ -118,7 +119,7 @@ func (r *reader) option(o option, key, field string, given []value) {
 		return
 	}
 	if given == nil {
-		byDefault := value{text: o.Default}
+		byDefault := value{text: o.Default, exact: true}
 		if !o.preset {
 			r.record(o, key, field, byDefault)
 			return
@@ -181,7 +182,7 @@ func (o option) itemsOf(v value) []value {
 		}
 	case v.isText() && o.items == nil:
 		for _, text := range o.split(v.text) {
-			items = append(items, value{at: v.at, text: text})
+			items = append(items, value{at: v.at, text: text, exact: v.exact})
 		}
 	default:
 		items = []value{v}
@@ -238,9 +239,13 @@ func (r *reader) text(o option, to reflect.Value, key string, v value) {
 		r.errs.add(v.at, key, "has no value: give one, or remove the key")
 		return
 	}
+	parse := o.parse
+	if o.literal && v.exact {
+		parse = into(input.Raw)
+	}
 	text, err := o.resolve(v)
 	if err == nil {
-		err = o.parse(to, text)
+		err = parse(to, text)
 	}
 	if o.content { // a reload must notice when the secret in the file changes
 		r.settings[len(r.settings)-1].sum = sha256.Sum256([]byte(to.String()))

@@ -29,6 +29,7 @@ type value struct {
 	items []value // nil unless the value is a list
 	keys  []pair  // nil unless the value is a mapping
 	null  bool    // nothing is written after the key
+	exact bool    // the text is a default or a quoted YAML string, so all of its characters are intended
 }
 
 // pair is an entry in a mapping.
@@ -134,6 +135,7 @@ func (d *document) value(n *yaml.Node, depth int) value {
 	default:
 		v.text = n.Value
 		v.null = n.Tag == "!!null"
+		v.exact = n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) != 0
 	}
 	return v
 }
