@@ -84,6 +84,27 @@ func TestParse(t *testing.T) {
 	}
 }
 
+func TestHexEscapeIsOneByte(t *testing.T) {
+	for text, want := range map[string]string{
+		`"\x89PNG"`:                  `<<137, 80, 78, 71>>`,
+		`"\xC3\xA9\u00E9"`:           `"éé"`,
+		`{~s(\xFF), ~w(\xFF a)}`:     `{<<255>>, [<<255>>, "a"]}`,
+		`['\xC3\xA9', ~c"\xC3\xA9"]`: `[[233], [233]]`,
+		`["\xC3\xA9": :"\xC3\xA9"]`:  `[é: :é]`,
+
+		// Elixir rejects these, because they aren't UTF-8.
+		`['\xE9é', ~c"\xE9", ~w(\xE9)c]`: `[[233, 233], [233], [[233]]]`,
+		`["\xE9": :"\xE9"]`:              `[é: :é]`,
+		`~w(\xE9)a`:                      `[:é]`,
+	} {
+		got, err := Parse(text)
+		require.NoError(t, err)
+		expected, err := Parse(want)
+		require.NoError(t, err)
+		require.Equal(t, expected, got, text)
+	}
+}
+
 func TestParseErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                             "unexpected end",

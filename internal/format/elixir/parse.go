@@ -160,10 +160,24 @@ func (p *parser) character() int64 {
 
 func characters(s string) etf.List {
 	l := etf.List{}
-	for _, r := range s {
+	for _, r := range asUnicode(s) {
 		l = append(l, int64(r))
 	}
 	return l
+}
+
+// asUnicode returns the text of an atom or a charlist. A byte that isn't valid UTF-8, such as \xE9, is read as Latin-1.
+func asUnicode(s string) string {
+	var b strings.Builder
+	for s != "" {
+		r, size := utf8.DecodeRuneInString(s)
+		if size == 1 {
+			r = rune(s[0])
+		}
+		b.WriteRune(r)
+		s = s[size:]
+	}
+	return b.String()
 }
 
 // more reports whether a container has another element. It consumes the separating comma and the closing bracket, if present.
@@ -237,7 +251,7 @@ func (p *parser) key() (gen.Atom, bool) {
 	if m[1] != "" {
 		return gen.Atom(m[1]), true
 	}
-	return gen.Atom(p.unescape(m[2])), true
+	return gen.Atom(asUnicode(p.unescape(m[2]))), true
 }
 
 // mapTerm reads a map or struct. The leading % has already been consumed.
@@ -300,7 +314,7 @@ func (p *parser) atom() gen.Atom {
 		if !strings.HasPrefix(p.text[p.at:], `"`) {
 			p.fail("want a name after :")
 		}
-		name = p.string()
+		name = asUnicode(p.string())
 	}
 	if utf8.RuneCountInString(name) > 255 {
 		p.fail("an atom has at most 255 characters")
@@ -362,6 +376,9 @@ func (p *parser) unescape(text string) string {
 		m := escape().FindStringSubmatch(s)
 		if hex := m[1] + m[2] + m[3]; hex != "" {
 			code, _ := strconv.ParseUint(hex, 16, 32)
+			if m[1] != "" { // \x is a byte, whereas \u is a character
+				return string([]byte{byte(code)})
+			}
 			if !utf8.ValidRune(rune(code)) {
 				p.fail("%s is not a character", s)
 			}

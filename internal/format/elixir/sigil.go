@@ -67,7 +67,7 @@ func (p *parser) words(text string) any {
 	for _, word := range strings.Fields(text) {
 		switch kind {
 		case "a":
-			all = append(all, gen.Atom(word))
+			all = append(all, gen.Atom(asUnicode(word)))
 		case "c":
 			all = append(all, characters(word))
 		default:

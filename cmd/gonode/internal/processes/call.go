@@ -164,8 +164,19 @@ func (f *termFlags) quoted(fun function, terms string) string {
 		if literal[0] != '"' {
 			return literal
 		}
-		return "<<" + literal + "/utf8>>"
+		return "<<" + stringEscape.ReplaceAllStringFunc(literal, byteSegment) + "/utf8>>"
 	})
+}
+
+// stringEscape matches an escape sequence such as \x89, or the start of any other one.
+var stringEscape = regexp.MustCompile(`\\(?:x[[:xdigit:]]{2}|.)`)
+
+// byteSegment moves an escape sequence such as \x89 out of a /utf8 segment, because it is a single byte in Elixir.
+func byteSegment(escape string) string {
+	if !strings.HasPrefix(escape, `\x`) || escape == `\x` {
+		return escape
+	}
+	return `"/utf8,"` + escape + `","`
 }
 
 // explain adds a hint to err if f itself is undefined on the node. It adds none if f called an undefined function.
