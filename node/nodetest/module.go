@@ -37,6 +37,9 @@ var errOutdated = errors.New("it is out of date")
 // CheckModule fails the test if a generated Elixir module no longer matches the functions of a service. To create or
 // update the file, run the test with GONODE_UPDATE=1. The gonode client command generates the same module from a
 // running service. A file written by mix gonode.gen keeps its shorter form, which relies on the Mix package.
+//
+// If the file's module runs a Go program, m.Child must be set. To replace such a module with one that calls a separately
+// deployed service, delete the file first.
 func CheckModule(t testing.TB, n *node.Node, service string, m Module) {
 	t.Helper()
 	var described contract.Service
@@ -46,6 +49,10 @@ func CheckModule(t testing.TB, n *node.Node, service string, m Module) {
 	}
 	command := "GONODE_UPDATE=1 go test -run '^" + t.Name() + "$'"
 	there, readErr := os.ReadFile(m.File)
+	if m.Child == "" && generator.RunsProgram(string(there)) {
+		t.Fatalf("%s runs a Go program, but Module.Child is empty\n"+
+			"set Child to the program's directory in the Mix project, such as native/%s", m.File, service)
+	}
 	options := generator.Options{
 		Module: m.Name, App: m.App, Node: cmp.Or(m.Node, service+"@127.0.0.1"), Child: m.Child, Command: command,
 		Package: generator.UsesPackage(string(there)),

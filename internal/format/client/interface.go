@@ -34,13 +34,27 @@ func IsEquivalent(source string, s *contract.Service, o Options) bool {
 	old, _, _ := strings.Cut(source, firstTransport)
 	old, _, _ = strings.Cut(old, "\nend\n")
 	isCurrent := o.Package || strings.Contains(source, library(s, o))
-	isChild := strings.Contains(old, "GoChild")
-	if isCurrent || !strings.HasPrefix(old, "defmodule "+o.Module+" do\n") || isChild != (o.Child != "") {
+	if isCurrent || !strings.HasPrefix(old, "defmodule "+o.Module+" do\n") || RunsProgram(source) != (o.Child != "") {
 		return false
 	}
 	found := interfaceOf(old)
 	return slices.Equal(found, interfaceOf(body(s))) || slices.Equal(found, interfaceOf(body(withoutAccepted(s))))
 }
+
+var (
+	// heredocs matches documentation that spans several lines. Inside it, three quotes are always escaped.
+	heredocs = regexp.MustCompile(`(?ms)^  @\w+ """\r?$.*?^  """`)
+
+	// programCode matches a line that only a module with a Go program has: the dir option of the Mix package, or a use of
+	// GoChild in a self-contained module of any version.
+	programCode = regexp.MustCompile(`(?m)^(?:` + useService + `\s+name: .*,\s+dir: |  (?:alias|if pid =) .*\.GoChild\b)`)
+)
+
+// RunsProgram reports whether source is a module that was generated with Options.Child.
+func RunsProgram(source string) bool { return programCode.MatchString(withoutDocs(source)) }
+
+// withoutDocs removes the documentation in which a line could look like code.
+func withoutDocs(source string) string { return heredocs.ReplaceAllString(source, "") }
 
 func withoutAccepted(s *contract.Service) *contract.Service {
 	described := *s

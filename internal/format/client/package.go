@@ -9,7 +9,7 @@ import (
 const useService = "  use Gonode.Service,"
 
 // UsesPackage reports whether source is a module that was generated with Options.Package.
-func UsesPackage(source string) bool { return strings.Contains(source, "\n"+useService) }
+func UsesPackage(source string) bool { return strings.Contains(withoutDocs(source), "\n"+useService) }
 
 // withPackage generates a module that uses the Mix package. c is nil if the module doesn't run a Go program.
 func withPackage(s *contract.Service, o Options, c *child) string {
