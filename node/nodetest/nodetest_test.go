@@ -186,6 +186,17 @@ func recordFailures(t *testing.T, test func(testing.TB)) (f *failures) {
 	return f
 }
 
+func TestStoreSuggestsOKForAnOKTuple(t *testing.T) {
+	store := func(reply string) string {
+		return recordFailures(t, func(t testing.TB) {
+			r := &Result{t: t, what: func() string { return "call" }, reply: term(t, reply)}
+			r.Store(new(int))
+		}).text
+	}
+	require.Contains(t, store(`{:ok, 1}`), "etf.OK")
+	require.Equal(t, "call: etf: {:error, 1} doesn't fit int", store(`{:error, 1}`))
+}
+
 func TestFailedExpectationsDescribeTheCall(t *testing.T) {
 	n := Start(t)
 	serve(t, n)

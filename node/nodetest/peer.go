@@ -3,6 +3,7 @@ package nodetest
 import (
 	"context"
 	"log/slog"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -297,17 +298,23 @@ func (r *Result) Exits(reason any) {
 	}
 }
 
-// Store decodes the reply into the value that v points to, like etf.Unmarshal. If the call failed, Store fails the
-// test immediately.
+// Store decodes the reply into the value that v points to, like etf.Unmarshal. For a reply of the form {:ok, value},
+// pass etf.OK(&value). If the call failed, Store fails the test immediately.
 func (r *Result) Store(v any) {
 	r.t.Helper()
-	err := r.err
+	if r.err != nil {
+		r.t.Fatalf("%s: %v", r.what(), r.err)
+	}
+	err := etf.Convert(r.reply, v)
 	if err == nil {
-		err = etf.Convert(r.reply, v)
+		return
 	}
-	if err != nil {
-		r.t.Fatalf("%s: %v", r.what(), err)
+	hint := ""
+	usesOK := reflect.TypeOf(v) == reflect.TypeOf(etf.OK(nil))
+	if !usesOK && elixir.Match(etf.Tuple{gen.Atom("ok"), elixir.Any{}}, r.reply) {
+		hint = "\nto store the value in {:ok, value}, pass etf.OK(&value)"
 	}
+	r.t.Fatalf("%s: %v%s", r.what(), err, hint)
 }
 
 // String returns the reply or the exit reason in Elixir syntax.

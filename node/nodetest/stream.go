@@ -16,6 +16,8 @@ const streamTime = time.Hour
 // Stream calls a function that returns an iterator and collects its items, like Enum.to_list in Elixir. If take is
 // given, it reads only that many items, like Enum.take. The result is a list, or {:error, reason} if the function
 // fails.
+//
+// Each stream has a process of its own, so its request can overtake an earlier [Peer.Cast] or [Peer.Send].
 func (p *Peer) Stream(to, request any, take ...int) *Result {
 	p.t.Helper()
 	c := p.process()

@@ -27,6 +27,8 @@ const (
 // data is a list of items, a binary, an io.Reader, an iter.Seq[T] or an iter.Seq2[T, error]. If the reader or the
 // iterator fails, the upload is aborted as if the caller had raised an exception, and the Result exits with {:error,
 // text}.
+//
+// Each upload has a process of its own, so its request can overtake an earlier [Peer.Cast] or [Peer.Send].
 func (p *Peer) Upload(to, request, data any) *Result {
 	p.t.Helper()
 	c := p.process()
