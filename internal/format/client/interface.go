@@ -47,7 +47,7 @@ var (
 
 	// programCode matches a line that only a module with a Go program has: the dir option of the Mix package, or a use of
 	// GoChild in a self-contained module of any version.
-	programCode = regexp.MustCompile(`(?m)^(?:` + useService + `\s+name: .*,\s+dir: |  (?:alias|if pid =) .*\.GoChild\b)`)
+	programCode = regexp.MustCompile(`(?m)^(?:` + useService + `\s+name: .*,\s+dir: |  (?:alias|if pid =) .*\.GoChild[)\s])`)
 )
 
 // RunsProgram reports whether source is a module that was generated with Options.Child.
