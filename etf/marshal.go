@@ -47,10 +47,11 @@ import (
 //	omitempty   omits the field if it has the zero value or is empty
 //	omitzero    omits the field if it has the zero value, or if its method IsZero returns true
 //	atom        encodes text as an atom, as for an Ecto.Enum; "" becomes nil
-//	date        encodes a time.Time as a Date
-//	time        encodes a time.Time or pgtype.Time as a Time
+//	date        encodes a time.Time as a Date, in its own time zone rather than UTC
+//	time        encodes a time.Time or pgtype.Time as a Time, with its own wall clock rather than UTC
 //	naive       encodes a time.Time as a NaiveDateTime in UTC
 //	calendar    encodes a time.Time as {{Y, M, D}, {H, M, S}} in UTC and whole seconds; with date, as {Y, M, D}
+//	            in its own time zone
 //	second      encodes a time.Time without fractional seconds
 //	millisecond encodes a time.Time with milliseconds
 //	duration    encodes a time.Duration or pgtype.Interval as a Duration

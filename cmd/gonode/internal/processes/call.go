@@ -52,6 +52,8 @@ func Call(a *cli.App) *cobra.Command {
 			"input. The exit code is 7 if the function raises an exception.\n\n" +
 			"Elixir functions can be written as Module.function. Double-quoted strings are then binaries,\n" +
 			"as in Elixir. The function's output and log messages go to standard error.\n\n" +
+			"In JSON, null stands for the atom null: -i json sends null as :null, and -o json prints Elixir's\n" +
+			"nil as \"nil\".\n\n" +
 			"With --expect, the exit code is 6 if the result is different, which makes any function a health\n" +
 			"check.",
 		Example: "  gonode call a@127.0.0.1 lists seq '[1, 10]'\n  gonode call app@127.0.0.1 String.upcase '[\"abc\"]'\n" +

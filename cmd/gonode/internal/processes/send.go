@@ -28,6 +28,8 @@ func Send(a *cli.App) *cobra.Command {
 		Long: "Send a term to the process that is registered as NAME on NODE. With --as call, send it as\n" +
 			"gen_server:call/2 does, and print the reply. With --as cast, send it as gen_server:cast/2 does.\n" +
 			"TERM is an Erlang term, or JSON with -i json. If it is -, it is read from standard input.\n\n" +
+			"In JSON, null stands for the atom null: -i json sends null as :null, and -o json prints Elixir's\n" +
+			"nil as \"nil\".\n\n" +
 			"The exit code is 3 if an Erlang or Go node has no process with this name.",
 		Example: "  gonode send worker@a@127.0.0.1 '{job, 1}'\n  gonode send counter@a@127.0.0.1 get --as call",
 		Args:    cli.Takes("NAME@NODE TERM", 2, 3),

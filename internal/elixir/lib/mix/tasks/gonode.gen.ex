@@ -26,7 +26,8 @@ defmodule Mix.Tasks.Gonode.Gen do
 
   ## Options
 
-    * `--check` - writes nothing, and fails if a module is out of date
+    * `--check` - writes nothing, and fails if a module is out of date. It checks the module of a
+      separately deployed service only if you name that service, as `SERVICE@NODE`
     * `--child` - the directory of the Go program
     * `--module` - the name of the module, such as `Shop.Stock`, which is the default for the
       service `stock` in the application `shop`
