@@ -17,6 +17,11 @@ func Equal(a, b any) bool {
 			return x == y
 		}
 	}
+	// Map.Get compares an atom such as __struct__ with every string key, which needs no hashes.
+	_, isBinary := a.([]byte)
+	if _, isAtom := b.(gen.Atom); isBinary && isAtom {
+		return false
+	}
 	key := KeyOf(a)
 	return key != Key{} && key == KeyOf(b)
 }

@@ -26,3 +26,19 @@ func BenchmarkSubscriptionsEnd(b *testing.B) {
 		s.Close()
 	}
 }
+
+// BenchmarkJSONObject converts and checks the payload of an event whose maps have string keys.
+func BenchmarkJSONObject(b *testing.B) {
+	rows := make([]map[string]any, 50)
+	for i := range rows {
+		rows[i] = map[string]any{"id": i, "name": "Ada", "active": true, "score": 1.5}
+	}
+	payload := map[string]any{"rows": rows}
+	app := new(App)
+	b.ReportAllocs()
+	for b.Loop() {
+		if _, err := app.jsonObject(payload); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
