@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"strconv"
 	"testing"
+	"time"
 
 	"ergo.services/ergo/gen"
 	"github.com/stretchr/testify/require"
@@ -138,6 +139,45 @@ func BenchmarkStructs(b *testing.B) {
 			for b.Loop() {
 				var out []account
 				if err := format.unmarshal(data, &out); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}
+
+// BenchmarkEncodeRaw encodes a converted value with an atom table, as a broadcast does for each node. An atom that the
+// rows repeat should be allocated only once.
+func BenchmarkEncodeRaw(b *testing.B) {
+	type order struct {
+		ID, UserID, Total int
+		Status            string `etf:",atom"`
+		Name, Email, Note string
+		Paid              bool
+		InsertedAt        time.Time
+	}
+	orders := make([]order, 50)
+	accounts := make([]account, 50)
+	for i := range orders {
+		orders[i] = order{i, i, 100 * i, "open", "Ada", "ada@example.com", "", i%2 == 0, time.Unix(1.7e9, 0)}
+		accounts[i] = account{i, "Ada", true, 1.5, []string{"admin"}}
+	}
+	settings := make(Map, 200) // more atoms than rawCopier remembers
+	for i := range settings {
+		settings[i] = Pair{gen.Atom(strconv.Itoa(i) + "_setting"), i}
+	}
+	for _, rows := range []struct {
+		name  string
+		value any
+	}{{"few_atoms", accounts}, {"many_atoms", orders}, {"distinct_atoms", settings}} {
+		var raw Raw
+		require.NoError(b, Convert(rows.value, &raw))
+		b.Run(rows.name, func(b *testing.B) {
+			e := Encoder{Atoms: &table{max: 255}}
+			buf := make([]byte, 0, 64<<10)
+			b.ReportAllocs()
+			for b.Loop() {
+				if _, err := e.AppendTerm(buf, raw); err != nil {
 					b.Fatal(err)
 				}
 			}

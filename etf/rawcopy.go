@@ -14,7 +14,7 @@ type rawCopier struct {
 	dst   []byte
 	done  int // dst has the output for src[:done]
 
-	recent [32][2]copiedAtom // saves most lookups in table, since the maps in a list repeat their keys
+	recent [64]copiedAtom // saves most lookups in table, since the maps in a list repeat their keys
 }
 
 // copiedAtom is an atom with its index in an AtomTable.
@@ -91,21 +91,29 @@ func (c *rawCopier) atom(at int) (end int) {
 	return end
 }
 
+// maxProbes is the number of slots of rawCopier.recent in which an atom may be.
+const maxProbes = 8
+
 // indexOf is like AtomTable.AtomRef.
 func (c *rawCopier) indexOf(name []byte) (index uint8, ok bool) {
 	if len(name) == 0 {
 		return c.table.AtomRef("")
 	}
 	hash := uint(len(name)) + 3*uint(name[0]) + 5*uint(name[len(name)/2])
-	recent := &c.recent[hash%uint(len(c.recent))]
-	for i := range recent {
-		if string(recent[i].name) == string(name) {
-			return recent[i].index, true
+	// Try the neighboring slots too, so that atoms with the same hash don't evict each other.
+	var slot *copiedAtom
+	for i := range uint(maxProbes) {
+		slot = &c.recent[(2*hash+i)%uint(len(c.recent))]
+		if string(slot.name) == string(name) {
+			return slot.index, true
+		}
+		if slot.name == "" {
+			break
 		}
 	}
 	atom := atomNamed(name).(gen.Atom)
 	if index, ok = c.table.AtomRef(atom); ok {
-		recent[0], recent[1] = copiedAtom{name: atom, index: index}, recent[0]
+		*slot = copiedAtom{name: atom, index: index}
 	}
 	return index, ok
 }
