@@ -342,8 +342,18 @@ func (c *WaitingGroup) mayBeIdle() bool {
 	return !c.Library
 }
 
-// mayBeRetrying reports whether the processes may be polling for something, such as a lock.
-func (c *WaitingGroup) mayBeRetrying() bool { return !c.hasTarget() && !c.mayBeIdle() }
+// mayBeRetrying reports whether the processes may be polling for something, such as a lock. Short calls and unknown waits
+// don't count, because their number also rises on a busy, healthy node.
+func (c *WaitingGroup) mayBeRetrying() bool {
+	if c.hasTarget() || c.mayBeIdle() {
+		return false
+	}
+	if c.isInFunction("global:random_sleep") {
+		return true
+	}
+	a := c.waitsIn()
+	return a != nil && !a.isCall
+}
 
 // describe returns a sentence for Problem.Why that says how long the processes wait.
 func (b *blockage) describe() string {

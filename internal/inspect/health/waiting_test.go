@@ -13,7 +13,9 @@ func TestOutagesAreDistinguishedFromHealthyWaiting(t *testing.T) {
 	}
 	pool, server := at("gen:do_call/4", "shop:handle/1"), at("prim_inet:recv0/3", "shop:handle/1")
 	lock := at("timer:sleep/1", "mnesia_tm:restart/9", "shop:handle/1")
-	lock.Library = true
+	globalLock, ownServer := at("global:random_sleep/1", "global:set_lock/4"), at("gen:do_call/4", "gen_server:call/2")
+	task := at("Elixir.Task:await_receive/3", "shop:handle/1")
+	lock.Library, globalLock.Library, ownServer.Library, task.Library = true, true, true, true
 	pool.Calls, server.Peer = []Mailbox{{Name: "pool"}}, "10.0.0.5:443"
 	for _, tt := range []struct {
 		name      string
@@ -38,6 +40,11 @@ func TestOutagesAreDistinguishedFromHealthyWaiting(t *testing.T) {
 		{name: "requests pile up in a library", group: at("httpc:handle_answer/3", "shop:handle/1"), counts: [3]int64{20, 100, 180}, left: 0, new: 12, want: Bad},
 		{name: "a server accepts no connections", group: at("prim_inet:connect0/4", "shop:handle/1"), counts: [3]int64{20, 100, 180}, left: 0, new: 12, want: Bad},
 		{name: "requests retry a lock", group: lock, counts: [3]int64{100, 180, 260}, left: 100, new: 12, want: Bad},
+		{name: "requests retry a lock of global", group: globalLock, counts: [3]int64{100, 180, 260}, left: 100, new: 12, want: Bad},
+		{name: "requests retry to connect", group: at("prim_inet:connect0/4"), counts: [3]int64{100, 180, 260}, left: 100, new: 12, want: Bad},
+		{name: "more requests call their own servers", group: ownServer, counts: [3]int64{100, 180, 260}, left: 100, new: 12, want: ""},
+		{name: "more requests await their own tasks", group: task, counts: [3]int64{100, 180, 260}, left: 100, new: 12, want: ""},
+		{name: "the requests' own servers hang", group: ownServer, counts: [3]int64{100, 180, 260}, left: 0, new: 12, want: Bad},
 		{name: "a lock is contended", group: lock, counts: [3]int64{100, 110, 100}, left: 100, new: 12, want: ""},
 		{name: "long jobs", group: at("timer:sleep/1", "shop:handle/1"), counts: [3]int64{100, 100, 100}, left: 0, new: 0, want: ""},
 		{name: "idle clients", group: at("prim_inet:recv0/3", "shop:handle/1"), counts: [3]int64{900, 900, 900}, left: 0, new: 0, want: ""},
