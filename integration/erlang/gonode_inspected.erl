@@ -1,6 +1,7 @@
 %% Applications and large amounts of data that inspection must neither disturb nor overlook.
 -module(gonode_inspected).
 -export([run/1, server/1, recursive/0, sibling/0, blocks_on_restart/0, blocks_once/1, run_pool/0, fill/0]).
+-export([run_temporaries/0, pool/2]).
 -export([last_in_pool/0, start/2, stop/1, init/1, handle_call/3, handle_cast/2]).
 
 %% Starts the application shop, whose top process is started by the given function.
@@ -82,6 +83,42 @@ last_in_pool() ->
         undefined -> register(workers, self()), gonode_crashes:crasher(infinity, never);
         _ -> gen_server:start_link({local, starting}, ?MODULE, blocked, [])
     end.
+
+%% Starts a simple_one_for_one supervisor with Count children.
+-spec pool(supervisor:child_spec(), pos_integer()) -> {ok, pid()}.
+pool(Child, Count) ->
+    {ok, Pool} = gonode_crashes:supervisor(#{strategy => simple_one_for_one}, [Child]),
+    [{ok, _} = supervisor:start_child(Pool, []) || _ <- lists:seq(1, Count)],
+    {ok, Pool}.
+
+%% Starts a mailer, temporary tasks, and temporary connections that each have their own supervisor. The mailer keeps
+%% restarting without a crash until restarts are being counted. Then the tasks and connections crash, and after that
+%% the mailer keeps crashing.
+-spec run_temporaries() -> ok.
+run_temporaries() ->
+    Worker = fun(Id) -> #{id => Id, modules => [Id], start => {gonode_crashes, crasher, [infinity, never]}} end,
+    Connection = #{id => connection, type => supervisor,
+                   start => {gonode_crashes, supervisor, [#{intensity => 0}, [Worker(reader)]]}},
+    Pool = fun(Id, Child) ->
+        #{id => Id, type => supervisor, start => {?MODULE, pool, [Child#{restart => temporary}, 5]}}
+    end,
+    Specs = [Worker(mailer), Pool(tasks, Worker(task)), Pool(connections, Connection)],
+    ok = run({supervisor, start_link, [{local, top}, gonode_crashes, {#{intensity => 1000, period => 600}, Specs}]}),
+    [Connections, _, Tasks] = children(top),
+    Parents = [Tasks | children(Connections)],
+    stop_mailer(shutdown),
+    spawn(fun() ->
+        IsCounting = fun() -> stop_mailer(shutdown), lists:all(fun has_debug_function/1, Parents) end,
+        gonode_test:wait(IsCounting, 600000),
+        lists:foreach(fun kill/1, lists:flatmap(fun children/1, Parents)),
+        [stop_mailer(kill) || _ <- lists:seq(1, 100)]
+    end),
+    ok.
+
+stop_mailer(Reason) ->
+    timer:sleep(200),
+    [_, Mailer, _] = children(top),
+    exit(Mailer, Reason).
 
 children(Supervisor) -> [Pid || {_, Pid, _, _} <- lists:sort(supervisor:which_children(Supervisor))].
 

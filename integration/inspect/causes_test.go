@@ -147,6 +147,32 @@ func TestCrashLoopBelowRestartingSupervisorIsReported(t *testing.T) {
 	})
 }
 
+// The mailer crashes only after many temporary processes have, so their crashes must not end the count early either.
+func TestCrashesOfTemporaryChildrenAreNotRestarts(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		harness.Eval(t, c.Beam("shop"), "ok", "logger:set_primary_config(level, none), gonode_inspected:run_temporaries()")
+		var restarted []string
+		for _, p := range health.Find(examine(c, "shop")) {
+			if p.Kind == health.KindRestarts {
+				restarted = append(restarted, strings.Fields(p.Text)[0])
+			}
+		}
+		require.Equal(t, []string{"mailer"}, restarted)
+	})
+}
+
+// The supervisor gives up at every second crash, and its successor starts without any restarts.
+func TestDynamicChildOfRestartingSupervisorIsReported(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		harness.Eval(t, c.Beam("shop"), "ok", `logger:set_primary_config(level, none),
+			Job = #{id => job, modules => [job], start => {gonode_crashes, crasher, [300, closed]}},
+			gonode_crashes:run(#{intensity => 1000}, [#{id => jobs, type => supervisor, start => {gonode_inspected, pool, [Job, 1]}}])`)
+		require.Equal(t, "The last exit reason was closed.", requireFinding(c, "shop", "job on shop has restarted ").Why)
+	})
+}
+
 // The process that keeps crashing is a child of Elixir's DynamicSupervisor.
 func TestDashboardKeepsCountingRestarts(t *testing.T) {
 	harness.WithElixir(t, func(t *testing.T, c *harness.Cluster) {

@@ -1,4 +1,4 @@
-%% Counts the crashes of all descendants of some supervisors.
+%% Counts the crashes of all descendants of some supervisors, and returns those that cause restarts.
 %%
 %% Input:   Supervisors - their pids
 %% Input:   Limit - how long to count, in milliseconds
@@ -18,6 +18,7 @@
 %%
 %%   Pid                      {Child, IsSupervisor} for each running child, where Child is its name
 %%   {crashes, Child}         {Count, LastCrash}
+%%   {restartable, Child}     true if the child is known not to be temporary
 %%   {installed, Supervisor}  true if it has the debug function
 %%   {due, Supervisor}        true if a timer for another scan is running
 %%   {asked, Supervisor}      true if it hasn't yet replied to a scan
@@ -49,15 +50,17 @@ Uninstall = fun(Supervisor) ->
     try sys:remove(Supervisor, Counter, 0) catch _:_ -> ok end
 end,
 
+IsRestartable = fun(Child) -> get({restartable, Child}) =:= true end,
+
 CountCrash = fun(Child, Crash) ->
     Count = case get({crashes, Child}) of
         undefined -> 1;
         {Before, _} -> Before + 1
     end,
     put({crashes, Child}, {Count, Crash}),
-    case Count of
-        Enough -> self() ! enough;
-        _ -> ok
+    case Count >= Enough andalso IsRestartable(Child) of
+        true -> self() ! enough;
+        false -> ok
     end
 end,
 
@@ -107,6 +110,18 @@ NoteChild = fun
         []
 end,
 
+%% A dynamic child may be temporary, like a task or a connection. So it and its descendants only count
+%% once their supervisor has restarted a child. That is recorded by the child's name, because a
+%% supervisor that is itself restarted forgets its restarts.
+NoteRestartable = fun(Supervisor, Times, Children) ->
+    IsSupervisorRestartable = case get(Supervisor) of
+        {SupervisorName, _} -> IsRestartable(SupervisorName);
+        undefined -> true
+    end,
+    [put({restartable, Child}, true)
+     || {Child, _, _, HasId} <- Children, Times =/= [] orelse (HasId andalso IsSupervisorRestartable)]
+end,
+
 Ask = fun(Supervisor) ->
     put({asked, Supervisor}, true),
     StartIn(Supervisor, ReadSupervisor, {children, Supervisor})
@@ -136,6 +151,7 @@ NoteChildren = fun
             true -> ok;
             undefined -> Install(Supervisor)
         end,
+        NoteRestartable(Supervisor, Times, Children),
         [Scan(New) || Child <- Children, New <- NoteChild(Supervisor, Times, Child)];
     (_, _, _) ->
         ok
@@ -169,6 +185,7 @@ Main = fun() ->
     lists:foreach(Scan, Supervisors),
     Loop(Most),
     [Uninstall(Supervisor) || {{installed, Supervisor}, _} <- get()],
-    [Crash#{name => Name(Child), count => Count} || {{crashes, Child}, {Count, Crash}} <- get()]
+    [Crash#{name => Name(Child), count => Count}
+     || {{crashes, Child}, {Count, Crash}} <- get(), IsRestartable(Child)]
 end,
 Main().
