@@ -26,7 +26,8 @@ func (v *view) byRole() map[string][]*Node {
 }
 
 // notRunning finds nodes on which an application isn't running, although it runs on most other nodes with the same role.
-// If a node lacks several applications, only one is reported, chosen by mainApplication.
+// RabbitMQ is expected wherever it is loaded. If a node lacks several applications, only one is reported, chosen by
+// mainApplication.
 func notRunning(v *view) (found []Problem) {
 	roles := v.byRole()
 	for _, role := range slices.Sorted(maps.Keys(roles)) {
@@ -36,9 +37,11 @@ func notRunning(v *view) (found []Problem) {
 			if n.isBooting() || n.Ending != "" {
 				continue
 			}
-			absent := slices.DeleteFunc(slices.Clone(usual), func(name string) bool { return !slices.Contains(n.Scan.Stopped, name) })
-			if len(absent) > 0 {
-				found = append(found, v.notRunningProblem(n, mainApplication(absent)))
+			absent := slices.DeleteFunc(slices.Concat(usual, []string{"rabbit"}), func(name string) bool {
+				return !slices.Contains(n.Scan.Stopped, name) || n.hasFailed(name)
+			})
+			if name := mainApplication(absent); name != "" {
+				found = append(found, v.notRunningProblem(n, name, slices.Contains(usual, name)))
 			}
 		}
 	}
@@ -64,18 +67,27 @@ func (n *Node) isBooting() bool {
 	return len(n.Scan.Starting) > 0 || n.scannedBefore(n.started().Add(settleTime))
 }
 
-func (v *view) notRunningProblem(n *Node, application string) Problem {
+// hasFailed reports whether an application has stopped after an error, which the function stopped reports.
+func (n *Node) hasFailed(name string) bool {
+	return slices.ContainsFunc(n.Scan.Applications, func(a Application) bool { return a.Name == name && !a.Running })
+}
+
+func (v *view) notRunningProblem(n *Node, application string, isUsual bool) Problem {
 	p := Problem{
 		Kind:  KindStopped,
 		about: application,
 		Level: Bad,
 		Nodes: []string{n.Name},
-		Text:  "Application " + application + " isn't running on " + v.short[n.Name] + ", although it runs on similar nodes",
-		many:  "aren't running " + application + ", although similar nodes are",
+		Text:  "Application " + application + " isn't running on " + v.short[n.Name],
+		many:  "aren't running " + application,
 		Note:  application + " not running",
 		Why:   "It was stopped manually, or was never started. Clients can't use it on this node.",
 		Fix:   "Start it again.",
 		Run:   command(`gonode call %s application ensure_all_started "['%s']"`, n.Name, application),
+	}
+	if isUsual {
+		p.Text += ", although it runs on similar nodes"
+		p.many += ", although similar nodes are"
 	}
 	if n.Age() < startTime {
 		p.Level = Warn // the node has just started, so the application may not be up yet
