@@ -37,6 +37,7 @@ type Mailbox struct {
 // activity is a well-known reason for a process to wait.
 type activity struct {
 	functions []string // prefixes of the stack frames that identify it
+	innermost []string // like functions, for those that also run callbacks, and so only count as the innermost frame
 	does, fix string
 	isCall    bool // the process is calling another process
 	mayIdle   bool // healthy processes may wait here indefinitely
@@ -46,7 +47,7 @@ type activity struct {
 var waitActivities = []activity{
 	{functions: []string{"Elixir.DBConnection.Holder:checkout"}, does: "is waiting for a database connection from the pool",
 		fix: "Check that the database is up, look for slow queries, or enlarge the pool."},
-	{functions: []string{"Elixir.NimblePool:checkout", "poolboy:"}, does: "is waiting for a connection from a pool",
+	{functions: []string{"poolboy:checkout"}, innermost: []string{"Elixir.NimblePool:checkout"}, does: "is waiting for a connection from a pool",
 		fix: "Find out what keeps the pool busy, such as a slow server, or enlarge the pool."},
 	{functions: []string{"prim_inet:connect", "gen_tcp:connect", "socket:connect", "ssl:connect"}, does: "is waiting for a server to accept its connection",
 		fix: "Check the server that it connects to, and the firewalls on the way."},
@@ -64,8 +65,8 @@ var waitActivities = []activity{
 // waitsIn returns the activity that matches the process's stack, or nil.
 func (m *Mailbox) waitsIn() *activity {
 	for i := range waitActivities {
-		if m.isInFunction(waitActivities[i].functions...) {
-			return &waitActivities[i]
+		if a := &waitActivities[i]; m.isInFunction(a.functions...) || m.isDirectlyIn(a.innermost...) {
+			return a
 		}
 	}
 	return nil
@@ -81,6 +82,11 @@ func (m *Mailbox) isInFunction(functions ...string) bool {
 		}
 	}
 	return false
+}
+
+// isDirectlyIn reports whether the innermost stack frame starts with one of the given prefixes.
+func (m *Mailbox) isDirectlyIn(functions ...string) bool {
+	return len(m.Stack) > 0 && slices.ContainsFunc(functions, func(prefix string) bool { return strings.HasPrefix(m.Stack[0], prefix) })
 }
 
 // mayBeStuck reports whether a process that makes no progress deserves a warning even though its mailbox is short. Processes
@@ -279,7 +285,7 @@ func (m *Mailbox) activity(isCallee bool) activity {
 		return *known
 	}
 	hasStack := len(m.Stack) > 0 // a process has none if it is remote, is hibernating, or has just exited
-	isInServerLoop := m.isInFunction("gen_server:loop", "gen_statem:loop")
+	isInServerLoop := m.isDirectlyIn("gen_server:loop", "gen_statem:loop")
 	switch {
 	case isCallee && !hasStack:
 		return activity{does: "hasn't replied", fix: "Check " + Module(m.Name) + "."}

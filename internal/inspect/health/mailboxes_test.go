@@ -30,6 +30,20 @@ func TestExplainDescribesActivityFromStack(t *testing.T) {
 	require.Contains(t, why, "ignoring all others")
 }
 
+func TestExplainDoesNotBlameCodeThatRunsHungCallback(t *testing.T) {
+	for _, tt := range []struct{ stack, want string }{
+		{"link:handle_event/4 gen_statem:loop_state_callback/11", "is waiting for a specific message"},
+		{"gen:do_call/4 gen_server:call/3 poolboy:transaction/3", "is waiting for a reply from another process"},
+		{"gen:do_call/4 gen_server:call/3 poolboy:checkout/3 poolboy:transaction/3", "is waiting for a connection from a pool"},
+		{"prim_inet:recv0/3 Elixir.Shop.Pay:charge/2 Elixir.NimblePool:checkout!/4", "is waiting for data from the network"},
+		{"gen_statem:loop_receive/3", "is receiving messages faster"},
+		{"gen_statem:loop/3", "is receiving messages faster"},
+	} {
+		why, _, _ := explain(Mailbox{Name: "orders", Stack: strings.Fields(tt.stack), Waits: true})
+		require.Contains(t, why, "orders "+tt.want, tt.stack)
+	}
+}
+
 func TestExplainFollowsCallChain(t *testing.T) {
 	calls := []string{"gen:do_call/4", "gen_server:call/3"}
 	sleeps := []string{"timer:sleep/1", "pay:charge/1"}
