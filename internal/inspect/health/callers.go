@@ -21,7 +21,7 @@ type stuckService struct {
 // stuckServices returns the stuck services of all Go nodes that are responding.
 func (v *view) stuckServices() (all []stuckService) {
 	for i := range v.Nodes {
-		if n := &v.Nodes[i]; n.Missing == "" && !n.IsSilent() {
+		if n := &v.Nodes[i]; n.isGo() && n.Missing == "" && !n.IsSilent() {
 			all = append(all, n.stuckServices()...)
 		}
 	}
@@ -80,13 +80,12 @@ func serviceCalledBy(stuck []stuckService, node string) *stuckService {
 // causeOf returns the stuck service that a node depends on, directly or through the services of other Go nodes. It returns
 // nil if there is none, or if the nodes depend on each other, so that none of them is known to be the cause.
 func (v *view) causeOf(n *Node) *stuckService {
-	stuck := v.stuckServices()
-	cause := serviceCalledBy(stuck, n.Name)
+	cause := serviceCalledBy(v.stuck, n.Name)
 	if cause == nil {
 		return nil
 	}
-	for range stuck {
-		next := serviceCalledBy(stuck, cause.node)
+	for range v.stuck {
+		next := serviceCalledBy(v.stuck, cause.node)
 		if next == nil {
 			return cause
 		}
@@ -101,7 +100,7 @@ func (v *view) serviceAwaitedBy(m Mailbox) *stuckService {
 		return nil
 	}
 	callee := m.Calls[len(m.Calls)-1]
-	for _, s := range v.stuckServices() {
+	for _, s := range v.stuck {
 		if s.mayBe(callee) {
 			return &s
 		}

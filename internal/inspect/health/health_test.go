@@ -406,6 +406,36 @@ func BenchmarkFind(b *testing.B) {
 	}
 }
 
+// failingCluster returns Erlang nodes that all log errors, and as many Go nodes.
+func failingCluster(size int) (c Cluster) {
+	for i := range size {
+		erlang := healthyNode(fmt.Sprintf("web%d@h", i), func(n *Node) { n.Errors = []Errors{{Count: 80, Milliseconds: 10000}} })
+		c.Nodes = append(c.Nodes, erlang, healthyNode(fmt.Sprintf("api%d@h", i), func(n *Node) { n.Foreign = true }))
+	}
+	return c
+}
+
+// BenchmarkFindWithErrors looks for the cause of each node's errors. The time should grow linearly with the node count.
+func BenchmarkFindWithErrors(b *testing.B) {
+	for _, size := range []int{40, 400} {
+		c := failingCluster(size)
+		b.Run(fmt.Sprint(size), func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				Find(c)
+			}
+		})
+	}
+}
+
+func TestAllocationsGrowLinearlyWhenAllNodesLogErrors(t *testing.T) {
+	allocations := func(size int) float64 {
+		c := failingCluster(size)
+		return testing.AllocsPerRun(1, func() { Find(c) })
+	}
+	require.Less(t, allocations(200), 15*allocations(20))
+}
+
 // aged returns an option that sets the uptime of a node.
 func aged(d time.Duration) func(*Node) {
 	return eachPulse(func(_ int, p *Pulse) { p.Started = now.Add(-d) })

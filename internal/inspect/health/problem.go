@@ -218,6 +218,7 @@ type view struct {
 	connected []*Node           // the nodes that aren't missing; their Scan is never nil
 	short     map[string]string // display names
 	byName    map[string]*Node
+	stuck     []stuckService
 	rules     []rule // stored here because a rule that called rules() would cause an initialization cycle
 }
 
@@ -240,6 +241,7 @@ func newView(c Cluster) *view {
 		names = append(names, c.Self)
 	}
 	v.short = Names(names)
+	v.stuck = v.stuckServices()
 	return v
 }
 
