@@ -120,7 +120,22 @@ func (v *view) missingNode(name, why string, g Gone) Problem {
 		p.Level = Warn
 		p.Fix = "Start it again, or dismiss this warning if the node is no longer needed."
 	}
+	if member := v.mnesiaMemberExpecting(name); member != nil {
+		p.Fix += fmt.Sprintf(" If it has left for good, call mnesia:del_table_copy(schema, '%s') on %s.", name, v.short[member.Name])
+	}
 	return p
+}
+
+// mnesiaMemberExpecting returns a node whose Mnesia schema lists the named node, or nil. It skips RabbitMQ, whose members
+// must be removed with rabbitmqctl.
+func (v *view) mnesiaMemberExpecting(name string) *Node {
+	for _, n := range v.connected {
+		isRabbit := n.runs("rabbit") || slices.Contains(n.Scan.Starting, "rabbit")
+		if !isRabbit && slices.Contains(n.databaseMembers(), name) {
+			return n
+		}
+	}
+	return nil
 }
 
 func (v *view) isHostOnly(name string) bool {

@@ -267,3 +267,23 @@ func TestUnreachableNodeIsReportedWithWhatIsKnown(t *testing.T) {
 		assert.Equal(t, tt.want, p.Level+": "+p.Text)
 	}
 }
+
+func TestRemedyForMissingMnesiaMemberRemovesItFromSchema(t *testing.T) {
+	const remedy = "call mnesia:del_table_copy(schema, 'b@h') on a"
+	fix := func(c Cluster) string {
+		found := Find(c)
+		require.Equal(t, []string{"b@h is missing"}, texts(found))
+		return found[0].Fix
+	}
+	member := healthyNode("a@h", shares("a@h", "a@h b@h"))
+	listed := Node{Name: "b@h", Missing: "it is down"}
+	require.Contains(t, fix(Cluster{Nodes: []Node{member}}), remedy)
+	require.Contains(t, fix(Cluster{Nodes: []Node{member, listed}}), remedy)
+	require.NotContains(t, fix(Cluster{Nodes: []Node{healthyNode("a@h"), listed}}), "mnesia")
+
+	booting := func(n *Node) { n.Scan.Starting = []string{"rabbit"} }
+	for _, rabbit := range []func(*Node){runs("rabbit", "3"), booting} {
+		broker := healthyNode("a@h", shares("a@h", "a@h b@h"), aged(time.Minute), rabbit)
+		require.NotContains(t, fix(Cluster{Nodes: []Node{broker}}), "mnesia", "RabbitMQ has a command of its own")
+	}
+}
