@@ -5,10 +5,12 @@
 %% Cost:    A few process_info/2 calls. Before OTP 26.2, one of them prints the process's stack.
 
 %% A backtrace has a line for each variable on the stack, and one of those is the callback module of
-%% gen_server. The libraries that have copied Elixir's DynamicSupervisor are recognized by its state.
+%% gen_server. In OTP 26, the module is the first field of the record callback_cache. The libraries
+%% that have copied Elixir's DynamicSupervisor are recognized by its state.
 IsBacktraceOfSupervisor = fun(Text) ->
     Signs = [<<" supervisor\n">>, <<" supervisor2\n">>, <<" 'Elixir.DynamicSupervisor'\n">>,
-             <<"max_seconds=>">>],
+             <<"{callback_cache,supervisor,">>, <<"{callback_cache,supervisor2,">>,
+             <<"{callback_cache,'Elixir.DynamicSupervisor',">>, <<"max_seconds=>">>],
     binary:match(Text, <<"(gen_server:">>) =/= nomatch andalso binary:match(Text, Signs) =/= nomatch
 end,
 

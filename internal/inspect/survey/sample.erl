@@ -39,6 +39,8 @@ WaitingSpec = ets:match_spec_compile([{
         {'xor', {'=:=', '$4', waiting}, {'=:=', '$1', prim_file}},
         %% The most common kinds of idle process are excluded, to avoid reading their stacks.
         {'=/=', {{'$1', '$2'}}, {{gen_server, loop}}},
+        {'=/=', {{'$1', '$2'}}, {{gen_statem, loop}}},
+        {'=/=', {{'$1', '$2'}}, {{gen_fsm, loop}}},
         {'=/=', '$2', loop_receive},
         {'=/=', '$2', fetch_msg},
         {'=/=', '$2', hibernate},
