@@ -59,10 +59,15 @@ func (s *shop) list(names ...string) {
 	require.NoError(s.t, os.Rename(s.file+".new", s.file))
 }
 
+// allowPartitions keeps global from disconnecting nodes, because no libcluster reconnects them here. All nodes need it,
+// since a node with another setting causes a warning.
+func allowPartitions(o *beam.Options) {
+	o.Args = []string{"-kernel", "prevent_overlapping_partitions", "false"}
+}
+
 // start starts a node that runs the application, and connects it to the other Erlang nodes.
 func (s *shop) start(name string) {
-	// No libcluster reconnects the nodes here, so global must not disconnect them.
-	b := s.cluster.Beam(name, func(o *beam.Options) { o.Args = []string{"-kernel", "prevent_overlapping_partitions", "false"} })
+	b := s.cluster.Beam(name, allowPartitions)
 	harness.Eval(s.t, b, "ok", `ok = application:load({application, shop, [{vsn, "1"}]}), application:start(shop)`)
 	for _, other := range s.nodes {
 		select {
@@ -213,7 +218,7 @@ func (s *shop) patientCallers() {
 func (s *shop) visitorsAndDrainingNode() {
 	s.start("backfill")
 	s.awaitScan("backfill")
-	shell := s.cluster.Beam("remsh")
+	shell := s.cluster.Beam("remsh", allowPartitions)
 	harness.EvalWithin(s.t, shell, "true", "net_kernel:connect_node('shop2@127.0.0.1')")
 	s.goNode.Prints("up +remsh@")
 	shell.Halt()
