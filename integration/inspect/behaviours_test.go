@@ -24,18 +24,19 @@ func TestIdleAndHibernatingProcessesAreNotWaiting(t *testing.T) {
 // The survey only needs the backtrace before OTP 26.2, but OTP 27 prints it in the same form as 26.0 and 26.1.
 func TestSupervisorIsRecognizedByBacktrace(t *testing.T) {
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		function := "LooksLikeSupervisor"
 		if c.Release > "27" {
-			t.Skip("no release that needs the backtrace prints it in this form")
+			function = "IsSupervisor" // no release that needs the backtrace prints it like these
 		}
-		program := harness.ReadFile(t, "internal/inspect/survey/readiness.erl") + "LooksLikeSupervisor."
+		program := harness.ReadFile(t, "internal/inspect/survey/readiness.erl") + function + "."
 		harness.Eval(t, c.Beam("shop"), "[true,false]", `{ok, Tokens, _} = erl_scan:string(%q),
 			{ok, Expressions} = erl_parse:parse_exprs(Tokens),
-			{value, LooksLikeSupervisor, _} = erl_eval:exprs(Expressions, []),
+			{value, Recognize, _} = erl_eval:exprs(Expressions, []),
 			{ok, Supervisor} = gonode_crashes:supervisor(#{}, []),
 			[] = supervisor:which_children(Supervisor), %% this ends its hibernation
 			{ok, Server} = gonode_inspected:server(sweeper),
 			IsIdle = fun(Pid) -> process_info(Pid, status) =:= {status, waiting} end,
 			gonode_test:wait(fun() -> IsIdle(Supervisor) andalso IsIdle(Server) end, 600000),
-			[LooksLikeSupervisor(Supervisor), LooksLikeSupervisor(Server)]`, program)
+			[Recognize(Supervisor), Recognize(Server)]`, program)
 	})
 }
