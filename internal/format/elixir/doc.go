@@ -1,5 +1,4 @@
-// Package elixir reads and prints terms in the syntax of Elixir, such as {:ok, %{id: 7, name: "Ada"}}. It also
-// finds the cluster topologies in Elixir programs, without running them.
+// Package elixir reads and prints terms in the syntax of Elixir, such as {:ok, %{id: 7, name: "Ada"}}.
 package elixir
 
 import (

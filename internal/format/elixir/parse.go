@@ -14,10 +14,11 @@ import (
 	"gonode/internal/util/lazy"
 )
 
-const (
-	maxDepth  = 1000
-	maxDigits = 10_000 // the maximum number of digits in a number
-)
+// MaxDepth limits how deeply terms may be nested.
+const MaxDepth = 1000
+
+// maxDigits is the maximum number of digits in a number.
+const maxDigits = 10_000
 
 // Parse parses a term such as {:ok, %{id: 7}}. Only literals are allowed: no variables, calls or operators. The wildcard _
 // is parsed as [Any].
@@ -70,11 +71,15 @@ func (p *parser) fail(format string, args ...any) {
 	panic(syntaxError(fmt.Sprintf(format, args...)))
 }
 
+// Number and Word match a number and a name at the start of a text.
+var (
+	Number = lazy.Regexp(`^-?(?:0x[0-9a-fA-F]+|0b[01]+|0o[0-7]+|[0-9]+(?:_[0-9]+)*(?:\.[0-9]+(?:_[0-9]+)*(?:[eE][-+]?[0-9]+)?)?)`)
+	Word   = lazy.Regexp(`^[\pL_][\pL\pN_@]*[?!]?`)
+)
+
 var (
 	blank  = lazy.Regexp(`^(?:\s|#.*)*`)
-	number = lazy.Regexp(`^-?(?:0x[0-9a-fA-F]+|0b[01]+|0o[0-7]+|[0-9]+(?:_[0-9]+)*(?:\.[0-9]+(?:_[0-9]+)*(?:[eE][-+]?[0-9]+)?)?)`)
 	alias  = lazy.Regexp(`^[A-Z]\w*(?:\.[A-Z]\w*)*`)
-	word   = lazy.Regexp(`^[\pL_][\pL\pN_@]*[?!]?`)
 	key    = lazy.Regexp(`^(?:([\pL_][\pL\pN_@]*[?!]?)|"((?:[^"\\]|\\.)*)"):(?:\s|$)`)
 	quoted = lazy.Regexp(`(?s)^(?:"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')`)
 )
@@ -100,8 +105,8 @@ func (p *parser) skip(token string) bool {
 
 func (p *parser) term() any {
 	p.depth++
-	if p.depth > maxDepth {
-		p.fail("more than %d levels of nesting", maxDepth)
+	if p.depth > MaxDepth {
+		p.fail("more than %d levels of nesting", MaxDepth)
 	}
 	defer func() { p.depth-- }()
 	switch {
@@ -129,13 +134,13 @@ func (p *parser) term() any {
 		return []byte(p.string())
 	case rest[0] == '\'':
 		return characters(p.string())
-	case number().MatchString(rest):
+	case Number().MatchString(rest):
 		return p.number()
 	}
 	if name := p.match(alias()); name != "" {
 		return gen.Atom("Elixir." + strings.TrimPrefix(name, "Elixir."))
 	}
-	switch name := p.match(word()); name {
+	switch name := p.match(Word()); name {
 	case "_":
 		return Any{}
 	case "nil", "true", "false":
@@ -309,7 +314,7 @@ func (p *parser) binary() any {
 }
 
 func (p *parser) atom() gen.Atom {
-	name := p.match(word())
+	name := p.match(Word())
 	if name == "" {
 		if !strings.HasPrefix(p.text[p.at:], `"`) {
 			p.fail("want a name after :")
@@ -323,7 +328,7 @@ func (p *parser) atom() gen.Atom {
 }
 
 func (p *parser) number() any {
-	text := strings.ReplaceAll(p.match(number()), "_", "")
+	text := strings.ReplaceAll(p.match(Number()), "_", "")
 	if len(text) > maxDigits {
 		p.fail("a number has more than %d digits", maxDigits)
 	}

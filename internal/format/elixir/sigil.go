@@ -12,21 +12,21 @@ import (
 	"gonode/internal/util/lazy"
 )
 
-// sigilStart matches the name and opening delimiter of a sigil, such as ~c" or ~w[.
-var sigilStart = lazy.Regexp(`^~([a-z]|[A-Z]+)([/|"'(\[{<])`)
+// SigilStart matches the name and opening delimiter of a sigil, such as ~c" or ~w[.
+var SigilStart = lazy.Regexp(`^~([a-z]|[A-Z]+)([/|"'(\[{<])`)
 
-// closing maps each opening bracket to the one that closes the sigil.
-var closing = map[string]string{"(": ")", "[": "]", "{": "}", "<": ">"}
+// Closing maps each opening bracket to the one that closes the sigil.
+var Closing = map[string]string{"(": ")", "[": "]", "{": "}", "<": ">"}
 
 // sigil reads a sigil, such as ~D[2026-01-02].
 func (p *parser) sigil() any {
-	m := sigilStart().FindStringSubmatch(p.text[p.at:])
+	m := SigilStart().FindStringSubmatch(p.text[p.at:])
 	if m == nil {
 		p.fail("want a sigil such as ~D[2026-01-02] after ~")
 	}
 	p.at += len(m[0])
 	name, open := m[1], m[2]
-	text := p.sigilText(name, cmp.Or(closing[open], open))
+	text := p.sigilText(name, cmp.Or(Closing[open], open))
 	if name == strings.ToLower(name) {
 		text = p.unescape(text)
 	}

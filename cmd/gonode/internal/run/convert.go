@@ -9,10 +9,10 @@ import (
 	"strings"
 	"unicode"
 
+	"gonode/cmd/gonode/internal/elixirconfig"
 	"gonode/daemon/config"
 	"gonode/internal/cli"
 	"gonode/internal/cli/output"
-	"gonode/internal/format/elixir"
 	"gonode/internal/util/web"
 )
 
@@ -36,7 +36,7 @@ type converter struct {
 // topologyID identifies a topology. Alternative definitions, such as those for different environments, have the same
 // ID.
 type topologyID struct {
-	library elixir.Library
+	library elixirconfig.Library
 	name    string
 }
 
@@ -57,10 +57,10 @@ func (c *converter) notef(format string, args ...any) {
 }
 
 // convert returns a gonode configuration file with the given topologies.
-func (c *converter) convert(topologies []elixir.Topology) string {
+func (c *converter) convert(topologies []elixirconfig.Topology) string {
 	// Reserve the names of libcluster's topologies first, so that a generated name can't take one of them.
 	for _, t := range topologies {
-		if t.Library == elixir.Libcluster && validName(t.Name) == t.Name {
+		if t.Library == elixirconfig.Libcluster && validName(t.Name) == t.Name {
 			c.nameFor(topologyID{t.Library, t.Name})
 		}
 	}
@@ -89,18 +89,18 @@ func (c *converter) convert(topologies []elixir.Topology) string {
 }
 
 // hasSeveral reports whether there is more than one topology, not counting alternative definitions.
-func hasSeveral(topologies []elixir.Topology) bool {
+func hasSeveral(topologies []elixirconfig.Topology) bool {
 	if len(topologies) < 2 {
 		return false
 	}
 	first := topologies[0]
-	return slices.ContainsFunc(topologies[1:], func(t elixir.Topology) bool {
+	return slices.ContainsFunc(topologies[1:], func(t elixirconfig.Topology) bool {
 		return t.Name == "" || t.Name != first.Name || t.Library != first.Library
 	})
 }
 
 // begin makes t the current topology.
-func (c *converter) begin(t elixir.Topology) {
+func (c *converter) begin(t elixirconfig.Topology) {
 	c.line = t.Line
 	c.name = c.nameFor(topologyID{t.Library, t.Name})
 	c.isSet = map[string]bool{}
@@ -139,12 +139,12 @@ func (c *converter) nameFor(id topologyID) string {
 
 // topology writes t as YAML, using gonode's names for its strategy and options. It returns false if t has to be left
 // out.
-func (c *converter) topology(t elixir.Topology) bool {
+func (c *converter) topology(t elixirconfig.Topology) bool {
 	options := t.Options
 	switch t.Library {
-	case elixir.Skycluster:
+	case elixirconfig.Skycluster:
 		options = c.fromSkycluster(options)
-	case elixir.DNSCluster:
+	case elixirconfig.DNSCluster:
 		if query, _ := options.Get("query"); query.Is("ignore") || query.Is("nil") {
 			return c.leaveOut("DNSCluster", "its query is "+query.Text)
 		}
@@ -167,7 +167,7 @@ func (c *converter) topology(t elixir.Topology) bool {
 	case t.Name == "":
 		c.notef("the name of this topology is unknown, so it is named %s: remove it if it isn't used together with the others",
 			c.name)
-	case t.Name != c.name && t.Library == elixir.Libcluster:
+	case t.Name != c.name && t.Library == elixirconfig.Libcluster:
 		c.notef("topology %s is named %s in the output: names must be unique and have at most 64 ASCII letters, digits, - and _, "+
 			"and mesh is reserved", oneLine(t.Name), c.name)
 	}
@@ -200,11 +200,11 @@ func (c *converter) leaveOut(comment, reason string) bool {
 
 // flatten returns the items of a keyword list, with the nested config list inlined. It omits the strategy and nil
 // values.
-func flatten(list elixir.Value) []elixir.Value {
-	if list.Kind != elixir.List {
-		return []elixir.Value{list}
+func flatten(list elixirconfig.Value) []elixirconfig.Value {
+	if list.Kind != elixirconfig.List {
+		return []elixirconfig.Value{list}
 	}
-	var all []elixir.Value
+	var all []elixirconfig.Value
 	for _, item := range list.Items {
 		switch key, value, _ := item.Pair(); {
 		case key == "strategy" || value.Is("nil"):
@@ -217,7 +217,7 @@ func flatten(list elixir.Value) []elixir.Value {
 	return all
 }
 
-func (c *converter) option(key string, value elixir.Value) {
+func (c *converter) option(key string, value elixirconfig.Value) {
 	option, err := config.FindOption(c.Strategies, c.strategy, key)
 	text, isKnown := toYAML(value)
 	switch {
@@ -241,7 +241,7 @@ func (c *converter) option(key string, value elixir.Value) {
 }
 
 // write writes an option. It prints a note if the Elixir file lets an environment variable override the value.
-func (c *converter) write(option, text string, value elixir.Value) {
+func (c *converter) write(option, text string, value elixirconfig.Value) {
 	if env := oneLine(envOf(value)); env != "" {
 		c.notef("topologies.%s.%s: using the default value: change it if your Elixir nodes set %s", c.name, option, env)
 		text += " # change this if your Elixir nodes set " + env
@@ -269,13 +269,13 @@ func (c *converter) check() {
 var placeholder = regexp.MustCompile(`\$\{\w[^}]*\}`)
 
 // toYAML returns a value as YAML on one line, or false if any part of it is only known at run time.
-func toYAML(v elixir.Value) (string, bool) {
+func toYAML(v elixirconfig.Value) (string, bool) {
 	switch {
-	case v.Kind == elixir.Unknown || placeholder.MatchString(v.Text):
+	case v.Kind == elixirconfig.Unknown || placeholder.MatchString(v.Text):
 		return "", false
-	case v.Kind == elixir.Number || v.Is("true") || v.Is("false"):
+	case v.Kind == elixirconfig.Number || v.Is("true") || v.Is("false"):
 		return v.Text, true
-	case v.Kind != elixir.List && v.Kind != elixir.Tuple:
+	case v.Kind != elixirconfig.List && v.Kind != elixirconfig.Tuple:
 		return output.YAMLString(v.Text), true
 	}
 	var items []string
@@ -286,7 +286,7 @@ func toYAML(v elixir.Value) (string, bool) {
 			prefix = output.YAMLString(key) + ": "
 			item = value
 			pairs++
-		} else if item.Kind == elixir.Number {
+		} else if item.Kind == elixirconfig.Number {
 			numbers++
 		}
 		text, ok := toYAML(item)
@@ -296,7 +296,7 @@ func toYAML(v elixir.Value) (string, bool) {
 		items = append(items, prefix+text)
 	}
 	switch {
-	case v.Kind == elixir.Tuple && numbers == 4 && len(items) == 4: // an IPv4 address
+	case v.Kind == elixirconfig.Tuple && numbers == 4 && len(items) == 4: // an IPv4 address
 		return strings.Join(items, "."), true
 	case pairs > 0 && pairs == len(items):
 		return "{" + strings.Join(items, ", ") + "}", true
@@ -305,11 +305,11 @@ func toYAML(v elixir.Value) (string, bool) {
 }
 
 // envOf returns the environment variables that can override a value or its parts.
-func envOf(v elixir.Value) string {
+func envOf(v elixirconfig.Value) string {
 	var names []string
 	seen := map[string]bool{"": true}
-	var visit func(elixir.Value)
-	visit = func(v elixir.Value) {
+	var visit func(elixirconfig.Value)
+	visit = func(v elixirconfig.Value) {
 		if !seen[v.Env] {
 			seen[v.Env] = true
 			names = append(names, v.Env)
@@ -333,7 +333,7 @@ var (
 
 // displaySource returns the source code of a value for use in a note. If the code might contain a secret, it returns a
 // reference to the source line instead.
-func displaySource(v elixir.Value, isSecret bool) string {
+func displaySource(v elixirconfig.Value, isSecret bool) string {
 	source := oneLine(web.RedactURLs(v.Source[:min(len(v.Source), 2*maxSource)]))
 	if !isSecret && !mentionsSecret.MatchString(source) {
 		return source

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gonode/cmd/gonode/internal/elixirconfig"
 	"gonode/internal/cli"
-	"gonode/internal/format/elixir"
 	"gonode/internal/util/input"
 )
 
@@ -47,7 +47,7 @@ func importCommand(a *cli.App) *cobra.Command {
 				return cli.Usagef("config import: %w", err)
 			}
 			c := newConverter(a, args[0])
-			topologies, err := elixir.Topologies(text)
+			topologies, err := elixirconfig.Topologies(text)
 			if syntax, ok := errors.AsType[*input.LineError](err); ok {
 				c.line = syntax.Line
 				c.notef("%s, so topologies or options may be missing", syntax.Problem)

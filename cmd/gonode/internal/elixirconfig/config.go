@@ -1,4 +1,5 @@
-package elixir
+// Package elixirconfig finds the cluster topologies in Elixir programs, without running them.
+package elixirconfig
 
 import (
 	"cmp"

@@ -1,4 +1,4 @@
-package elixir
+package elixirconfig
 
 import "testing"
 
@@ -13,6 +13,5 @@ func FuzzTopologies(f *testing.F) {
 	}
 	f.Fuzz(func(_ *testing.T, text string) {
 		_, _ = Topologies(text)
-		_, _ = Parse(text)
 	})
 }

@@ -1,10 +1,11 @@
-package elixir
+package elixirconfig
 
 import (
 	"cmp"
 	"strings"
 	"unicode/utf8"
 
+	"gonode/internal/format/elixir"
 	"gonode/internal/util/lazy"
 )
 
@@ -71,10 +72,10 @@ func (s *scanner) scan() token {
 
 func (s *scanner) skipToken() tokenKind {
 	rest := s.text[s.at:]
-	if m := sigilStart().FindStringSubmatch(rest); m != nil {
+	if m := elixir.SigilStart().FindStringSubmatch(rest); m != nil {
 		s.at += 1 + len(m[1])
 		s.skipString(m[1] == strings.ToLower(m[1]), 0)
-		s.at += len(word().FindString(s.text[s.at:]))
+		s.at += len(elixir.Word().FindString(s.text[s.at:]))
 		return literalToken
 	}
 	if quote := strings.TrimPrefix(rest, ":"); strings.HasPrefix(quote, `"`) || strings.HasPrefix(quote, "'") {
@@ -89,7 +90,7 @@ func (s *scanner) skipToken() tokenKind {
 		}
 		return nameToken
 	}
-	if literal := cmp.Or(number().FindString(rest), character().FindString(rest)); literal != "" && rest[0] != '-' {
+	if literal := cmp.Or(elixir.Number().FindString(rest), character().FindString(rest)); literal != "" && rest[0] != '-' {
 		s.at += len(literal)
 		return literalToken
 	}
@@ -100,7 +101,7 @@ func (s *scanner) skipToken() tokenKind {
 // skipString skips a string, heredoc or sigil, starting at its delimiter.
 func (s *scanner) skipString(interpolates bool, depth int) {
 	rest := s.text[s.at:]
-	end := cmp.Or(closing[rest[:1]], rest[:1])
+	end := cmp.Or(elixir.Closing[rest[:1]], rest[:1])
 	if strings.HasPrefix(rest, `"""`) || strings.HasPrefix(rest, "'''") {
 		end = rest[:3]
 	}
@@ -121,7 +122,7 @@ func (s *scanner) skipString(interpolates bool, depth int) {
 			braces++
 		case rest[0] == '}':
 			braces--
-		case rest[0] == '"' && depth < maxDepth:
+		case rest[0] == '"' && depth < elixir.MaxDepth:
 			s.skipString(true, depth+1)
 			continue
 		}

@@ -1,4 +1,4 @@
-package elixir
+package elixirconfig
 
 import (
 	"slices"
@@ -6,6 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"gonode/internal/format/elixir"
 	"gonode/internal/util/input"
 	"gonode/internal/util/lazy"
 )
@@ -219,7 +220,7 @@ func (p *program) elements() []Value {
 func (p *program) expression(above int) Value {
 	p.depth++
 	defer func() { p.depth-- }()
-	if p.depth > maxDepth {
+	if p.depth > elixir.MaxDepth {
 		p.report(p.advance().line, "expressions are nested too deeply")
 		return Value{}
 	}

@@ -1,4 +1,4 @@
-package elixir
+package elixirconfig
 
 import (
 	"slices"
@@ -8,6 +8,7 @@ import (
 	"ergo.services/ergo/gen"
 
 	"gonode/etf"
+	"gonode/internal/format/elixir"
 	"gonode/internal/util/lazy"
 )
 
@@ -180,7 +181,7 @@ var isCharlist = lazy.Regexp(`^(?:'|~[cC])`)
 
 // literal returns the value of a literal token.
 func literal(text string) Value {
-	term, err := Parse(text)
+	term, err := elixir.Parse(text)
 	if err != nil {
 		return Value{}
 	}
@@ -200,7 +201,7 @@ func fromTerm(term any) Value {
 	case []byte:
 		return Value{Kind: String, Text: string(term)}
 	case int64, float64:
-		return Value{Kind: Number, Text: Format(term)}
+		return Value{Kind: Number, Text: elixir.Format(term)}
 	case etf.List:
 		var items []Value
 		for _, item := range term {
