@@ -73,6 +73,11 @@ type Outcome struct {
 	Err       error              // the error from the function, or from decoding its arguments
 }
 
+// isUndefined reports whether the call has failed because the function is not exported.
+func (o Outcome) isUndefined() bool {
+	return o.Exception != nil && errors.Is(o.Exception, process.ErrUndef)
+}
+
 // Unavailable is the outcome of a call that arrives before the program has exported its functions. To the caller, the
 // node appears to be down.
 var Unavailable = Outcome{Exception: &process.Exception{Class: process.ClassExit, Reason: gen.Atom("noconnection")}}

@@ -14,7 +14,7 @@ import (
 const rexName gen.Atom = "rex"
 
 // rex is the rpc server. Erlang nodes use it for rpc:block_call/4 and rpc:sbcast/3, and C and Java nodes use it for all
-// calls.
+// calls. OTP 23 and 24 also use it for rpc:cast/4, until they learn that the node supports erpc.
 type rex struct {
 	noopTarget
 	kernel *Kernel
@@ -26,8 +26,12 @@ func (r rex) Call(in *process.Inbound) {
 	}
 }
 
-// Deliver handles {Pid, Request}. The reply is {rex, Result}.
+// Deliver handles casts, and {Pid, Request}, to which the reply is {rex, Result}.
 func (r rex) Deliver(m process.Message) error {
+	if request, tag := tagged(m.Body, 5); m.Cast && tag == "cast" {
+		r.cast(&m, request)
+		return nil
+	}
 	self := r.kernel.cfg.Self.Node
 	message, _ := m.Body.(etf.Tuple)
 	if len(message) < 2 {
@@ -46,6 +50,19 @@ func (r rex) Deliver(m process.Message) error {
 		r.run(m.Conn, m.From, m.Trace, request, func(result any) { r.reply(&m, caller, request, result) })
 	}
 	return nil
+}
+
+// cast runs {cast, Module, Function, Args, GroupLeader} like erpc:cast/4.
+func (r rex) cast(m *process.Message, request etf.Tuple) {
+	call, _ := parseRexCall(request)
+	if call.Module == "erl_eval" && request[4] == gen.Atom("user") {
+		return // an event server's request for a relay, which only an Erlang node is expected to run
+	}
+	r.start(m.Conn, m.From, m.Trace, &call, func(o Outcome) {
+		if o.isUndefined() {
+			r.kernel.dropCast(&call)
+		}
+	})
 }
 
 // sbcast passes a message from the sender of m to a registered process, and returns the result for rpc:sbcast/3.
@@ -70,24 +87,32 @@ func (r rex) reply(m *process.Message, caller gen.PID, request, result any) {
 	})
 }
 
-// run starts a process.Job for the function call in request, and passes its result to reply. It returns false if request
-// is not a function call.
+// run starts the function call in request, and passes its result to reply. It returns false if request is not a function
+// call.
 func (r rex) run(c *peers.Conn, from gen.PID, trace *process.Trace, request any, reply func(result any)) bool {
 	call, ok := parseRexCall(request)
 	if !ok {
 		return false
 	}
+	if !r.start(c, from, trace, &call, func(o Outcome) { reply(o.RPC()) }) {
+		reply(etf.Tuple{gen.Atom("badrpc"), gen.Atom("nodedown")})
+	}
+	return true
+}
+
+// start sets the sender of call, runs it in a new process.Job, and passes the outcome to finish. It returns false if the
+// node refuses the job.
+func (r rex) start(c *peers.Conn, from gen.PID, trace *process.Trace, call *Call, finish func(Outcome)) bool {
 	j, _ := r.kernel.table.Jobs.New(c.Name, c.Flags(), true)
 	if j == nil {
-		reply(etf.Tuple{gen.Atom("badrpc"), gen.Atom("nodedown")})
-		return true
+		return false
 	}
 	call.From = from
 	call.Peer = c.Name
 	j.Run(c, func(ctx context.Context) {
-		r.kernel.cfg.Run(process.WithTrace(ctx, trace), call, func(o Outcome) {
+		r.kernel.cfg.Run(process.WithTrace(ctx, trace), *call, func(o Outcome) {
 			j.FreePlace() // first, because the caller may call again as soon as it has the reply
-			reply(o.RPC())
+			finish(o)
 		})
 	})
 	return true

@@ -116,7 +116,7 @@ func (s *spawn) run(ctx context.Context) {
 
 // finish makes the process exit with the outcome of the function.
 func (s *spawn) finish(o Outcome) {
-	if o.Exception != nil && errors.Is(o.Exception, process.ErrUndef) {
+	if o.isUndefined() {
 		switch {
 		case s.isCast():
 			s.kernel.dropCast(&s.target)
