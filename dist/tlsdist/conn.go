@@ -92,18 +92,34 @@ func (t *TLS) Explain(err error) error {
 	if t == nil {
 		return err
 	}
+	if e, alert := peerAlert(err); strings.Contains(alert, "insufficient security") {
+		e.Hint = noAlgorithmHint
+		return e
+	}
 	return explain(err, t.current.Load().client.flaw(x509.ExtKeyUsageClientAuth, ""))
+}
+
+// noAlgorithmHint explains a server's alert "insufficient security". With TLS 1.2, OTP 26 mishandles the extension
+// signature_algorithms_cert, which Go always sends (erlang/otp#8376).
+const noAlgorithmHint = "the peer accepts none of this node's algorithms: see the peer's log; " +
+	"if it runs OTP 26 with an ECDSA certificate, add {versions, ['tlsv1.3', 'tlsv1.2']} to its server options, " +
+	"or give it an RSA certificate"
+
+// peerAlert returns the handshake error in err and the text of the TLS alert that caused it. The text is empty if the peer
+// has sent no alert.
+func peerAlert(err error) (e *handshake.Error, text string) {
+	e, ok := errors.AsType[*handshake.Error](err)
+	alert, isNet := errors.AsType[*net.OpError](err)
+	if !ok || !isNet || alert.Op != "remote error" {
+		return nil, ""
+	}
+	return e, alert.Error()
 }
 
 // explain adds a hint to a handshake error if the peer's TLS alert suggests that it rejected this node's certificate. flaw
 // is the known problem with that certificate, or nil.
 func explain(err, flaw error) error {
-	e, ok := errors.AsType[*handshake.Error](err)
-	alert, isNet := errors.AsType[*net.OpError](err)
-	if !ok || !isNet || alert.Op != "remote error" {
-		return err
-	}
-	text := alert.Error()
+	e, text := peerAlert(err)
 	if !strings.Contains(text, "certificate") && !strings.Contains(text, "handshake failure") {
 		return err
 	}
