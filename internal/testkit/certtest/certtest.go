@@ -2,9 +2,11 @@
 package certtest
 
 import (
+	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/rsa"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
@@ -17,6 +19,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gonode/internal/testkit/testenv"
 )
 
 // Authority is a certificate authority. Its files are in a temporary directory that is removed when the test ends.
@@ -26,7 +30,7 @@ type Authority struct {
 	t    testing.TB
 	dir  string
 	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
+	key  crypto.Signer
 }
 
 // New creates a certificate authority with a new key.
@@ -110,9 +114,9 @@ func (a *Authority) template(name string) *x509.Certificate {
 
 // sign creates a key, signs its certificate and writes both to a file. If signer is nil, the certificate is
 // self-signed.
-func (a *Authority) sign(file string, cert *x509.Certificate, signer *ecdsa.PrivateKey) (string, *ecdsa.PrivateKey) {
+func (a *Authority) sign(file string, cert *x509.Certificate, signer crypto.Signer) (string, crypto.Signer) {
 	a.t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	key, err := newKey()
 	require.NoError(a.t, err)
 	if signer == nil {
 		signer = key
@@ -124,4 +128,13 @@ func (a *Authority) sign(file string, cert *x509.Certificate, signer *ecdsa.Priv
 	text := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})) +
 		string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}))
 	return a.Write(file, text), key
+}
+
+// newKey returns an ECDSA key, which is quick to generate, or an RSA key for tests with OTP 26. Over TLS 1.2, a server of
+// that release refuses Go clients if it has an ECDSA certificate (erlang/otp#8376).
+func newKey() (crypto.Signer, error) {
+	if testenv.Listed("otp26") {
+		return rsa.GenerateKey(rand.Reader, 2048)
+	}
+	return ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 }

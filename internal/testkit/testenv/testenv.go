@@ -48,7 +48,9 @@ func hasPrefix(pair string, prefixes []string) bool {
 }
 
 // Asked reports whether GONODE_TEST lists the given requirement, or "all". See package integration/needs.
-func Asked(name string) bool {
-	list := strings.Fields(os.Getenv("GONODE_TEST"))
-	return slices.Contains(list, name) || slices.Contains(list, "all")
+func Asked(name string) bool { return Listed(name) || Listed("all") }
+
+// Listed reports whether GONODE_TEST lists name itself. It is for choices that "all" doesn't imply.
+func Listed(name string) bool {
+	return slices.Contains(strings.Fields(os.Getenv("GONODE_TEST")), name)
 }
