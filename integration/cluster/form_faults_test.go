@@ -61,7 +61,7 @@ func TestFormSurvivesLostNodeList(t *testing.T) {
 		write(h.nodes)
 		c.Shell(run)
 		apart := "have been unable to connect to each other since"
-		if on.release == "23" { // the Go node may have seen too few failing pairs to report a partition
+		if on.release < "25" { // the Go node may have seen too few failing pairs to report a partition
 			apart = "connect to each other"
 		}
 		explains(h.nodes[0], apart)

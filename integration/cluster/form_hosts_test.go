@@ -355,7 +355,7 @@ func (h *formHosts) awaitBlocked(release string) {
 	h.t.Helper()
 	harness.Eventually(h.t, "one of the two stays out", func() bool {
 		g := groups(h.t, h.nodes)
-		if release == "23" { // in OTP 23, global tolerates two nodes that can't connect
+		if release < "25" { // before OTP 25, global tolerates two nodes that can't connect
 			return g == "a+c+d? b+c+d?"
 		}
 		return strings.Contains(g, "c+d") && strings.Count(g, " ") == 1 && !strings.Contains(g, "?")
@@ -366,7 +366,7 @@ func (h *formHosts) awaitBlocked(release string) {
 // another tool does so.
 func TestFormWarnsAboutOtherClusteringTool(t *testing.T) {
 	eachNetwork(t, func(t *testing.T, on network) {
-		if on.release == "23" { // in OTP 23, global tolerates two nodes that can't connect
+		if on.release < "25" { // before OTP 25, global tolerates two nodes that can't connect
 			return
 		}
 		h := newFormHosts(t, on, 4, 4, blockPair)

@@ -95,7 +95,7 @@ func TestFormIsSafeWhenNodesRestrictTheirConnections(t *testing.T) {
 					recordDowns(t, b)
 				}
 				c.GoNode("g", forming(named(letters...)...), harness.Quietly)
-				if setup.blocked && c.Release == "23" {
+				if setup.blocked && c.Release < "25" {
 					setup.groups = []string{"a+b+c+d?"}
 				}
 				harness.Eventually(t, "the nodes are "+strings.Join(setup.groups, " or "), func() bool {

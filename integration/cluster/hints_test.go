@@ -96,6 +96,11 @@ func TestFollowingErrorHintsFixesCommonMistakes(t *testing.T) {
 			optfile := optfileFor(certtest.New(t))
 			c.Beam("shop", harness.OverTLS(optfile))
 			for _, command := range []string{ping + "shop@127.0.0.1", run} {
+				if c.Release == "23" { // it closes the connection without a TLS alert, so TLS is only one of the possible causes
+					hintOf(c, command, `(uses TLS)`)
+					connects(c, command+" --tls-optfile "+optfile)
+					continue
+				}
 				connects(c, command+" "+hintOf(c, command, `ssl_dist_optfile with (--[\w-]+)`)+" "+optfile)
 			}
 		},

@@ -34,7 +34,7 @@ send_stream(Node) ->
     end.
 
 send(0, Signal, Pid, _) -> Pid ! Signal, ok;
-send(1, Signal, _, Alias) -> Alias ! Signal, ok;
+send(1, Signal, Pid, Alias) -> alias_or(Pid, Alias) ! Signal, ok;
 send(2, Signal, Pid, _) -> gen_server:cast(Pid, Signal);
 send(3, Signal, Pid, _) -> exit(Pid, Signal), ok;
 send(4, Signal, Pid, _) -> gen_server:call(Pid, Signal, infinity); % synchronous, so that pass/2 can't overtake earlier signals
@@ -51,8 +51,15 @@ receive_stream(Sender, Id) ->
     process_flag(trap_exit, true),
     link(Sender),
     monitor(process, Sender),
-    Sender ! {go, self(), apply(erlang, alias, [])}, % apply lets this compile on OTP 23, which has no aliases
+    Sender ! {go, self(), own_alias()},
     receiving(Id).
+
+%% Before OTP 24, there are no aliases, so pids are used instead.
+own_alias() -> case aliases() of true -> apply(erlang, alias, []); false -> self() end.
+
+alias_or(Pid, Alias) -> case aliases() of true -> Alias; false -> Pid end.
+
+aliases() -> erlang:function_exported(erlang, alias, 0).
 
 receiving(Id) ->
     receive

@@ -34,6 +34,13 @@ defmodule Values do
 
   def eval(expression), do: expression |> Code.eval_string() |> elem(0)
 
+  # Returns the same regular expression every time. Since OTP 28, two compilations of it aren't equal.
+  def regex do
+    regex = :persistent_term.get(:regex, ~r/a+/i)
+    :persistent_term.put(:regex, regex)
+    regex
+  end
+
   # Returns true if the expression evaluates to value, and the inspected value otherwise.
   def same(expression, value), do: eval(expression) === value || inspect(value, structs: false)
 

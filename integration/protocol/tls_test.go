@@ -37,8 +37,8 @@ func TestTLSConnectsInBothDirections(t *testing.T) {
 			{"for servers", "localhost", own, strings.TrimPrefix(verify, ", ")},
 			{"one for all nodes", "127.0.0.1", shared + verify, shared + verify + `, {server_name_indication, disable}`},
 		} {
-			if row.certificates == "one for all nodes" && c.Release == "25" {
-				continue // OTP 25 ignores server_name_indication
+			if row.certificates == "one for all nodes" && (c.Release == "24" || c.Release == "25") {
+				continue // OTP 24.3 and 25 ignore server_name_indication
 			}
 			t.Run(row.certificates+" "+row.host, func(t *testing.T) {
 				t.Parallel()
