@@ -7,6 +7,8 @@
 #   erlang       integration tests with the race detector: all of them with the newest Erlang/OTP release, and those that depend on the
 #                release with 23, 25 and 27 too
 #   matrix       the same with every release in every test, larger sizes, three minutes of random faults, and measurements of CPU time
+#   otp23        integration tests with only the oldest release, because matrix runs many of them with only the newest
+#   elixir29     the tests that run Elixir, with its version for OTP 29 instead of 27
 #   kubernetes   tests with a real kube-apiserver. Building it takes 15 minutes the first time.
 #   docker       tests of the container image, which need a Docker engine
 #   user         `make test` as on the machine of a user (see user.sh), which needs a Docker engine, and with a Mac's network (mac.sh)
@@ -57,6 +59,9 @@ with_race() { GORACE="atexit_sleep_ms=0 ${GORACE:-}" $GOTEST -race -vet=off -par
 # test cache is disabled, because it doesn't track the programs that they start.
 with_nodes() { with_race -count=1 -p 1 "$@"; }
 
+# The requirements that require_erlang meets for any release.
+needs="long docs hosts memory postgres prometheus faketime foreign systemd openssl chromium ipv6 loopbacks script"
+
 race() {
   require gcc gcc libc6-dev || return
   # Download what the part erlang needs while Go compiles. If that fails, the part tries again and reports the error.
@@ -69,7 +74,7 @@ erlang() {
   require_erlang || return
   # Compile the later packages while the tests of the first ones wait. The tests report any errors.
   nice $GO list -race -export -test -deps ./integration/... > /dev/null 2>&1 &
-  local status=0 needs="long docs elixir dialyzer rebar hosts memory postgres prometheus faketime foreign systemd openssl chromium ipv6 loopbacks script"
+  local status=0 needs="$needs elixir dialyzer rebar"
   local by_release=(./integration/{protocol,cluster,inspect,serve})
   GONODE_TEST="$needs otp23 otp25 otp27 otp29" with_nodes "${by_release[@]}" || status=1
   # shellcheck disable=SC2046
@@ -85,6 +90,17 @@ matrix() {
   with_nodes ./integration/serve -images 1m || status=1
   with_nodes ./integration/{protocol,inspect,run,docs,beam,demo,bench,page} || status=1
   return $status
+}
+
+otp23() {
+  require_erlang &&
+  GONODE_TEST="$needs otp23" with_nodes ./integration/{protocol,cluster,inspect,serve,run,docs}
+}
+
+# No Erlang release is listed, so the tests that don't run Elixir are skipped.
+elixir29() {
+  require_erlang && integration/otp.sh elixir29 &&
+  GONODE_TEST="$needs elixir29" with_nodes ./integration/{inspect,serve,run,docs}
 }
 
 kubernetes() {
@@ -117,7 +133,7 @@ arm64() { GO=$GO integration/platforms.sh arm64; }
 fuzz() { GONODE_TEST= make --no-print-directory fuzz GO="$GO"; }
 
 # The parts that CI covers least come first, so that their failures show early.
-all=(user go1.27 wine arm64 release matrix docker race fuzz kubernetes)
+all=(user go1.27 wine arm64 release otp23 elixir29 matrix docker race fuzz kubernetes)
 resume=
 [ $# -ge 1 ] || { resume=1; set -- "${all[@]}"; }
 for part; do

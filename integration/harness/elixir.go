@@ -34,5 +34,12 @@ func WithElixir(t *testing.T, scenario func(t *testing.T, c *Cluster)) {
 	t.Helper()
 	needs.Elixir(t)
 	t.Parallel()
-	scenario(t, NewCluster(t, "27"))
+	scenario(t, NewElixirCluster(t))
+}
+
+// NewElixirCluster returns a cluster with the Erlang release of [needs.ElixirVersion].
+func NewElixirCluster(t *testing.T) *Cluster {
+	t.Helper()
+	_, release := needs.ElixirVersion()
+	return NewCluster(t, release)
 }

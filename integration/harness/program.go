@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/integration/beam"
+	"gonode/integration/needs"
 )
 
 // Program is a running shell command.
@@ -43,6 +44,7 @@ func (c *Cluster) Shell(line string, change ...func(*exec.Cmd)) *Program {
 	require.NoError(c.T, err)
 	erlang, err := lab.Programs(c.Release)
 	require.NoError(c.T, err)
+	elixir, _ := needs.ElixirVersion()
 	p := &Program{
 		T:    c.T,
 		line: line,
@@ -51,7 +53,7 @@ func (c *Cluster) Shell(line string, change ...func(*exec.Cmd)) *Program {
 	}
 	p.Cmd.Env = append(os.Environ(),
 		"PATH="+strings.Join(
-			[]string{CommandDir(), erlang, filepath.Join(filepath.Dir(erlang), "elixir"), os.Getenv("PATH")}, ":",
+			[]string{CommandDir(), erlang, filepath.Join(filepath.Dir(erlang), elixir), os.Getenv("PATH")}, ":",
 		), "GONODE_COOKIE="+Cookie, fmt.Sprintf("ERL_EPMD_PORT=%d", c.EPMD.Port),
 		"XDG_RUNTIME_DIR="+c.Sockets,
 		"GONODE_ERROR_PERIOD=1500ms") // so that gonode doctor doesn't take 10 seconds

@@ -276,8 +276,7 @@ func TestHealthyErlangNodesHaveNoProblems(t *testing.T) {
 }
 
 func TestHealthyElixirNodeHasNoProblems(t *testing.T) {
-	needs.Elixir(t)
-	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.WithElixir(t, func(t *testing.T, c *harness.Cluster) {
 		c.Shell("exec elixir --name shop@127.0.0.1 --cookie " + harness.Cookie + " --no-halt")
 		c.Gonode("wait shop@127.0.0.1 --timeout 10m").Exits(0)
 		requireHealthy(c, "elixir", "shop")

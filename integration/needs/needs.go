@@ -2,7 +2,7 @@
 // variable lists that requirement. If it is listed, the test runs, and fails if something is missing.
 //
 // The list is separated by spaces. It contains Erlang/OTP releases, such as otp25, and the lowercase names of the
-// functions below. With "all", nothing is skipped.
+// functions below. With "all", nothing is skipped. elixir29 is like elixir, but selects the Elixir version for OTP 29.
 //
 //	GONODE_TEST="otp25 hosts" go test -run Gossip ./integration/cluster
 package needs
@@ -60,8 +60,21 @@ func Long(t TB) { t.Helper(); need(t, "long") }
 // Minutes is for tests that wait for minutes of real time. Only `make test-all` runs them.
 func Minutes(t TB) { t.Helper(); need(t, "minutes") }
 
-// Elixir is for tests that run Elixir, which uses Erlang/OTP 27.
-func Elixir(t TB) { t.Helper(); need(t, "elixir") }
+// Elixir is for tests that run Elixir. [ElixirVersion] tells them which one.
+func Elixir(t TB) {
+	t.Helper()
+	if !Asked("elixir29") {
+		need(t, "elixir")
+	}
+}
+
+// ElixirVersion returns the Elixir to test with: the name under which otp.sh installs it, and its Erlang/OTP release.
+func ElixirVersion() (name, release string) {
+	if testenv.Listed("elixir29") {
+		return "elixir29", "29"
+	}
+	return "elixir", "27"
+}
 
 // Dialyzer is for tests that run Dialyzer, which `integration/otp.sh dialyzer` installs.
 func Dialyzer(t TB) { t.Helper(); need(t, "dialyzer") }

@@ -34,10 +34,18 @@ func TestSkipsUnlessRequirementIsListed(t *testing.T) {
 }
 
 func TestElixirIncludesQuickElixir(t *testing.T) {
-	for asked, runs := range map[string]bool{"otp27": false, "otp27 quickelixir": true, "elixir": true, "all": true} {
+	for asked, runs := range map[string]bool{"otp27": false, "otp27 quickelixir": true, "elixir": true, "elixir29": true, "all": true} {
 		t.Setenv("GONODE_TEST", asked)
 		var s skipped
 		QuickElixir(&s)
 		require.Equal(t, runs, s.why == "", asked)
+	}
+}
+
+func TestNewestElixirIsUsedOnlyIfListed(t *testing.T) {
+	for asked, want := range map[string]string{"elixir otp29": "elixir 27", "all": "elixir 27", "long elixir29": "elixir29 29"} {
+		t.Setenv("GONODE_TEST", asked)
+		name, release := ElixirVersion()
+		require.Equal(t, want, name+" "+release, asked)
 	}
 }

@@ -27,11 +27,11 @@ func TestElixirLibraryCompilesAndPassesItsTests(t *testing.T) {
 		}
 		p := newMixProject(t, e)
 		line := fmt.Sprintf("cd '%s' && MIX_ENV=test MIX_BUILD_ROOT='%s' mix do ", checkout(t), p.dir)
-		if e == usualElixir { // the formatter differs between versions
+		if e == lintElixir { // the formatter differs between versions
 			line += "format --check-formatted + "
 		}
 		p.run(line + "compile --warnings-as-errors + test --warnings-as-errors")
-		if e != usualElixir {
+		if e != lintElixir {
 			return
 		}
 		t.Run("Dialyzer", func(t *testing.T) {

@@ -23,8 +23,11 @@ import (
 // elixir is a version of Elixir that otp.sh installs.
 type elixir struct{ dir, release string }
 
+func newElixir(dir, release string) elixir { return elixir{dir, release} }
+
 var (
-	usualElixir  = elixir{"elixir", "27"}
+	usualElixir  = newElixir(needs.ElixirVersion())
+	lintElixir   = elixir{"elixir", "27"}   // the one whose formatter and Dialyzer check our code
 	oldestElixir = elixir{"elixir25", "25"} // the oldest one that the Mix package supports
 	newestElixir = elixir{"elixir29", "29"}
 )

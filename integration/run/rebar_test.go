@@ -117,7 +117,7 @@ func TestReleaseUpgrade(t *testing.T) {
 func TestErlangChildModulePassesDialyzer(t *testing.T) {
 	needs.Dialyzer(t)
 	t.Parallel()
-	p := newMixProject(t, usualElixir)
+	p := newMixProject(t, lintElixir)
 	p.run(fmt.Sprintf("erlc -Werror +debug_info +warn_missing_spec '%s/examples/rebar3/src/gonode_child.erl'", checkout(t)))
 	p.run(fmt.Sprintf(`ERL_LIBS=%[1]s/root/usr/lib/erlang/lib erl -noinput -eval '
 		Checks = [no_unknown, error_handling, unmatched_returns],

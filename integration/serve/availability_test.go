@@ -21,7 +21,7 @@ import (
 func TestOverloadedServiceRecovers(t *testing.T) {
 	needs.Long(t)
 	needs.Elixir(t)
-	c := harness.NewCluster(t, "27") // not parallel, because the load would slow down other tests
+	c := harness.NewElixirCluster(t) // not parallel, because the load would slow down other tests
 	n := c.GoNode("go")
 	file := make([]byte, 32<<10)
 	require.NoError(t, node.ServeMethods(n, "busy", node.Methods{

@@ -35,7 +35,7 @@ func writeClient(t *testing.T, c *harness.Cluster, service, module string) strin
 func runExUnit(c *harness.Cluster, client, script string) {
 	c.T.Helper()
 	tests := c.Shell(fmt.Sprintf("exec elixir --name shop@127.0.0.1 --cookie %s -r %s %s", harness.Cookie, client, script))
-	tests.Prints(`^[1-9]\d* tests, 0 failures`)
+	tests.Prints(`^([1-9]\d* tests, 0 failures|Result: [1-9]\d* passed)`) // the second form is Elixir 1.20's
 	tests.Exits(0)
 }
 
@@ -143,7 +143,7 @@ func TestStreamFailsWhenOwnerExits(t *testing.T) {
 // The test isn't parallel, because its 50 busy iterators delay every goroutine in the process by about 100 ms.
 func TestSlowReaderDelaysOnlyItsOwnStream(t *testing.T) {
 	needs.Elixir(t)
-	c := harness.NewCluster(t, "27")
+	c := harness.NewElixirCluster(t)
 	n := c.GoNode("log", func(cfg *node.Config) { cfg.TickTime = 4 * time.Second })
 	var yielded atomic.Int64
 	ended := make(chan struct{}, 1000)

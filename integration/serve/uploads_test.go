@@ -124,7 +124,7 @@ func TestLargeTransfersStayWithinMemoryLimit(t *testing.T) {
 	if needs.Asked("all") {
 		size = 1 << 30
 	}
-	c, dir := harness.NewCluster(t, "27"), t.TempDir()
+	c, dir := harness.NewElixirCluster(t), t.TempDir()
 	file, err := os.Create(filepath.Join(dir, "big.iso"))
 	require.NoError(t, err)
 	defer file.Close()
@@ -162,7 +162,7 @@ func stopSmallContainer(t *testing.T, program *harness.Program) {
 func TestConcurrentStreamsStayWithinMemoryLimit(t *testing.T) {
 	needs.Memory(t)
 	needs.Elixir(t)
-	c := harness.NewCluster(t, "27")
+	c := harness.NewElixirCluster(t)
 	program := c.Example(limitMemory(t, smallContainer) + "exec payloads --name images@127.0.0.1")
 	c.Gonode("wait images@127.0.0.1 --timeout 1m").Exits(0)
 	script, _ := c.Script(fmt.Sprintf(`

@@ -113,7 +113,7 @@ func (r *valueRecord) sorted() *valueRecord {
 func withValues(t *testing.T, scenario func(t *testing.T, call func(function string, result any, args ...any) error)) {
 	t.Helper()
 	t.Parallel()
-	c := harness.NewCluster(t, "27")
+	c := harness.NewElixirCluster(t)
 	iex := &harness.Newcomer{C: c}
 	iex.Run("exec iex --name shop@127.0.0.1 --cookie " + harness.Cookie + " integration/erlang/gonode_values.exs")
 	iex.Says("{:ready, 1 + 1}", "{:ready, 2}")
@@ -203,7 +203,7 @@ func TestElixirStructsRoundTripThroughGo(t *testing.T) {
 					Port                                                     *int
 				}
 			})},
-			{`~r/a+/i`, new(struct {
+			{`Values.regex()`, new(struct {
 				V struct {
 					Source string
 					Rest   etf.Map `etf:",rest"`
