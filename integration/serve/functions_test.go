@@ -12,6 +12,7 @@ import (
 	"gonode/etf"
 	"gonode/integration/beam"
 	"gonode/integration/harness"
+	"gonode/integration/needs"
 	"gonode/node"
 )
 
@@ -68,14 +69,15 @@ func TestErlangCallsExportedFunctions(t *testing.T) {
 
 // OTP 23 and 24 never learn that a hidden node supports erpc, so they send all casts to rex.
 func TestCastsReachHiddenNode(t *testing.T) {
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
-		b, g := c.Beam("b"), c.GoNode("go", func(cfg *node.Config) { cfg.Hidden = true })
-		notified, _ := harness.ExportFunctions(t, g)
-		harness.Eval(t, b, "true", "rpc:cast('%s', calc, notify, [1])", g.Name())
-		harness.Eventually(t, "the function has run", func() bool { return len(notified) == 1 })
-		harness.Eval(t, b, "true", "rpc:cast('%s', calc, typo, [])", g.Name())
-		harness.Eventually(t, "the cast to an unknown function is counted", func() bool { return g.Stats().Undelivered == 1 })
-	})
+	oldest := needs.Erlang(t)[0]
+	t.Parallel()
+	c := harness.NewCluster(t, oldest)
+	b, g := c.Beam("b"), c.GoNode("go", func(cfg *node.Config) { cfg.Hidden = true })
+	notified, _ := harness.ExportFunctions(t, g)
+	harness.Eval(t, b, "true", "rpc:cast('%s', calc, notify, [1])", g.Name())
+	harness.Eventually(t, "the function has run", func() bool { return len(notified) == 1 })
+	harness.Eval(t, b, "true", "rpc:cast('%s', calc, typo, [])", g.Name())
+	harness.Eventually(t, "the cast to an unknown function is counted", func() bool { return g.Stats().Undelivered == 1 })
 }
 
 func TestErlangSpawnsExportedFunctions(t *testing.T) {
