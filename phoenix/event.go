@@ -9,6 +9,7 @@ import (
 	"ergo.services/ergo/gen"
 
 	"gonode/etf"
+	"gonode/internal/util/blocking"
 	"gonode/node"
 )
 
@@ -64,6 +65,7 @@ func (ps *PubSub) toChannels(ctx context.Context, worker gen.PID) (gen.Atom, err
 	if err := ctx.Err(); err != nil {
 		return "", err
 	}
+	blocking.Begin(ctx)
 	hasChannels, err := ps.app.hasModule(ctx, string(worker.Node), channelServer)
 	if err != nil {
 		return "", fmt.Errorf("ask %s whether it has channels: %w", string(worker.Node), err)

@@ -68,6 +68,30 @@ func TestHungNodeDelaysNoBroadcastToOthers(t *testing.T) {
 	}
 }
 
+// The first event for a node waits until that node has reported whether it has channels.
+func TestHungNodeDelaysNoEventToOthers(t *testing.T) {
+	for range 20 { // the nodes have no fixed order
+		synctest.Test(t, func(t *testing.T) {
+			n := nodetest.Start(t)
+			ps := open(t, n).PubSub("MyApp.PubSub")
+			hung, healthy := nodetest.NewPeer(t, n), nodetest.NewPeer(t, n)
+			open(t, hung.Node).PubSub("MyApp.PubSub").Subscribe(t.Context(), "room")
+			sub := open(t, healthy.Node).PubSub("MyApp.PubSub").Subscribe(t.Context(), "room")
+			synctest.Wait()
+			hung.Suspend()
+			defer hung.Resume()
+
+			began := time.Now()
+			result := make(chan error, 1)
+			go func() { result <- ps.BroadcastEvent(waiting(t), "room", "moved", map[string]int{"x": 1}) }()
+			_, err := sub.Next(waiting(t))
+			require.NoError(t, err)
+			require.Zero(t, time.Since(began))
+			require.Error(t, <-result)
+		})
+	}
+}
+
 func TestBroadcastsStayInOrderWhenSendQueuesFillUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := nodetest.Start(t, func(c *node.Config) { c.SendLimit = 64 << 10 })
