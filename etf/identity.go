@@ -116,19 +116,16 @@ func splitID(p gen.PID) (num, serial uint32) {
 	if p.ID < 1<<pidBits || !isLocalRun(p.Node, uint32(p.Creation)) {
 		return uint32(p.ID), uint32(p.ID >> 32)
 	}
-	// The bits above the serial are zero, except in a pid that another node has made up.
-	excess := uint32(p.ID >> (32 + pidBits))
-	return excess<<pidBits | uint32(p.ID&(1<<pidBits-1)), uint32(p.ID >> pidBits)
+	return uint32(p.ID & (1<<pidBits - 1)), uint32(p.ID >> pidBits)
 }
 
-// joinID is the inverse of splitID.
+// joinID is the inverse of splitID. A local pid has a number of more than 15 bits only if another Go program has split its
+// ID into halves, as after reading the pid with encoding/gob.
 func joinID(node gen.Atom, num, serial, creation uint32) uint64 {
-	id := uint64(serial)<<32 | uint64(num)
-	if id < 1<<pidBits || !isLocalRun(node, creation) {
-		return id
+	if serial == 0 || num >= 1<<pidBits || !isLocalRun(node, creation) {
+		return uint64(serial)<<32 | uint64(num)
 	}
-	excess := uint64(num >> pidBits)
-	return excess<<(32+pidBits) | uint64(serial)<<pidBits | uint64(num&(1<<pidBits-1))
+	return uint64(serial)<<pidBits | uint64(num)
 }
 
 func isLocalRun(node gen.Atom, creation uint32) bool {

@@ -47,17 +47,18 @@ func TestPIDIsTheSameOnEveryRoute(t *testing.T) {
 	}
 }
 
-// A pid with a larger number than a Go node ever uses must neither change nor turn into the pid of a process.
-func TestMadeUpPIDSurvivesUnmarshal(t *testing.T) {
+// Another Go program that gets a pid as a Go value, such as with encoding/gob, sends the two halves of its ID.
+func TestPIDThatAnotherProgramHasStoredKeepsItsID(t *testing.T) {
 	n := start(t, "a@127.0.0.1", freeport.Get())
-	stored := erlangPID(n, 1000)
-	binary.BigEndian.PutUint32(stored[len(stored)-12:], 1<<15|1000)
-	var pid gen.PID
-	require.NoError(t, etf.Unmarshal(stored, &pid))
-	require.GreaterOrEqual(t, pid.ID, uint64(1<<47))
-	again, err := etf.Marshal(pid)
-	require.NoError(t, err)
-	require.Equal(t, stored, again)
+	local := &etf.Identity{Node: n.name, Creation: n.Creation(), Runtime: n.ergo.Creation()}
+	for _, id := range []uint64{1000, 1 << 15, 33000, 1<<27 | 5, 1<<46 | 33000} {
+		sent := erlangPID(n, 0)
+		binary.BigEndian.PutUint32(sent[len(sent)-12:], uint32(id))
+		binary.BigEndian.PutUint32(sent[len(sent)-8:], uint32(id>>32))
+		var received gen.PID
+		require.NoError(t, (&etf.Decoder{Local: local}).Raw(sent[1:]).Unmarshal(&received))
+		require.Equal(t, id, received.ID)
+	}
 }
 
 func TestLargePIDOfEarlierRunStaysDead(t *testing.T) {
