@@ -10,6 +10,7 @@ import (
 
 	"gonode/dist"
 	"gonode/internal/util/safe"
+	"gonode/node/internal/process"
 )
 
 // A call waits for the earlier messages from its sender, and all goroutines that use Node.Cast and Node.Call are one sender.
@@ -27,10 +28,10 @@ type messageRun struct {
 	goroutine uint64
 
 	hasSent atomic.Bool // the function, or a goroutine that uses its context, has sent a message to the same service
-	senders sync.Map    // the IDs of all goroutines that have sent messages to the service during the run
+	senders sync.Map    // the goroutines that have sent messages to the service during the run, without a function's context
 }
 
-// addSender records that the current goroutine has sent a message to the service, with any context.
+// addSender records that the current goroutine has sent a message to the service without a function's context.
 func (run *messageRun) addSender() {
 	id := safe.GoroutineID()
 	run.senders.Store(id, nil)
@@ -101,6 +102,9 @@ func (r *Registry) NoteSend(ctx context.Context, to *dist.Signal) {
 	}
 	if run := runOf(ctx); run != nil && run.service == s.service {
 		run.hasSent.Store(true)
+	}
+	if _, isFromFunction := process.CallerOf(ctx); isFromFunction {
+		return // the context identifies the sender, so the goroutine's ID, which is slow to read, isn't needed
 	}
 	if run := s.handling.Load(); run != nil {
 		run.addSender()
