@@ -1,7 +1,9 @@
 package daemon_test
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
 
 	"gonode/daemon"
 	"gonode/strategy"
@@ -19,11 +21,26 @@ func (s *imageSettings) Check() error {
 	return nil
 }
 
-// programWithSettings reports its settings at /readyz.
+// announcer is a strategy that logs the setting with which it was created.
+type announcer struct {
+	log     *slog.Logger
+	quality int
+}
+
+func (a *announcer) Run(ctx context.Context, _ chan<- strategy.Set) error {
+	a.log.Info("announcing", "quality", a.quality)
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+// programWithSettings reports its settings at /readyz, and has the strategy announcer.
 func programWithSettings() {
 	var settings daemon.Settings[imageSettings]
 	daemon.Main(daemon.Options{
 		Settings: &settings,
 		Ready:    func() error { return fmt.Errorf("settings %+v", settings.Get()) },
+		Strategies: []strategy.Kind{{Name: "announcer", New: func(_ string, log *slog.Logger) strategy.Strategy {
+			return &announcer{log: log, quality: settings.Get().Quality}
+		}}},
 	})
 }

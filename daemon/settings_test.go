@@ -86,6 +86,19 @@ func TestSettingsAreCheckedShownAndReloaded(t *testing.T) {
 	require.NoError(t, errors.Join(err, cmd.Wait()))
 }
 
+func TestOwnStrategyIsCreatedWithConfiguredSettings(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "f.yaml")
+	configure := func(text string) { require.NoError(t, os.WriteFile(file, []byte(text), 0o600)) }
+	configure("{app: {quality: 90}, topologies: {first: {strategy: announcer}}}")
+	p := startProcess(t, []string{programVariable + "=settings"}, "--epmd", "none", "-f", file)
+	p.waitForLog("announcing")
+	require.Contains(t, p.log(), "quality=90")
+
+	configure("{app: {quality: 70}, topologies: {second: {strategy: announcer}}}")
+	require.NoError(t, p.Process.Signal(syscall.SIGHUP))
+	p.waitForLog("quality=70")
+}
+
 // Users rely on the defaults when they test their services without calling daemon.Main.
 func TestSettingsHaveDefaultsIfMainIsNotCalled(t *testing.T) {
 	var settings daemon.Settings[imageSettings]

@@ -115,7 +115,6 @@ func (r *runner) run(ctx context.Context, fs *pflag.FlagSet) error {
 	if err != nil {
 		return fmt.Errorf("run: %w", err)
 	}
-	active.useSettings(r.App)
 	if err := r.configure(ctx, &cfg, active); err != nil {
 		return fmt.Errorf("run: %w", err)
 	}
@@ -317,10 +316,11 @@ type activeConfig struct {
 	checksums     map[strategy.Strategy]string // of the files that each strategy in sources has started with
 }
 
-// useSettings hands the values in the app section to the program.
-func (active *activeConfig) useSettings(a *cli.App) {
+// useSettings hands the values in the app section to the program. Call it before creating the strategies, because the
+// program's own strategies may read those values.
+func useSettings(a *cli.App, c *config.Config) {
 	if a.Settings.Use != nil {
-		a.Settings.Use(active.config.Own())
+		a.Settings.Use(c.Own())
 	}
 }
 
@@ -337,6 +337,7 @@ func (f *NodeFlags) prepare(ctx context.Context, a *cli.App, fs *pflag.FlagSet) 
 	if cfg.Cookie, err = f.Cookie.Load(a); err != nil {
 		return cfg, nil, err
 	}
+	useSettings(a, c)
 	active.env = envOf(&cfg)
 	if active.sources, err = c.Sources(active.env, nil); err != nil {
 		return cfg, nil, &cli.UsageError{Err: err}
