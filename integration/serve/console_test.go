@@ -143,6 +143,35 @@ func TestProcessCanFinishPrintingAsCommandEnds(t *testing.T) {
 	})
 }
 
+// A command that is shutting down drops log messages, so they must go to the node before it disconnects. To keep the command
+// connected, the job blocks the formatting of the exception, for which Erlang calls gen_statem:call(Job, Stack).
+func TestJobLogsOnNodeBeforeCommandDisconnects(t *testing.T) {
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		if c.Release == "23" {
+			t.Skip("OTP 23 can't format exceptions")
+		}
+		a := c.Beam("a")
+		p := c.Gonode(`eval a@127.0.0.1 --timeout 10m 'Job = spawn(fun() -> ` +
+			`gonode_test:wait(fun() -> group_leader() =:= whereis(user) end), logger:notice("imported a row"), ` +
+			`receive {_, From, _} -> gen_statem:reply(From, #{}) end end), ` +
+			`erlang:raise(error, Job, [{gen_statem, call, 2, [{error_info, #{function => call}}]}])'`)
+		p.Exits(7)
+		require.NotContains(t, p.Stderr.String(), "imported a row")
+		harness.Eventually(t, "the node has logged the message", func() bool { return strings.Contains(a.Log(), "imported a row") })
+	})
+}
+
+// A cast of erlang:halt/0 stops the node as soon as the caller waits for anything. Here, the wait itself stops it.
+func TestCastSucceedsIfNodeHaltsWhileLogIsFlushed(t *testing.T) {
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		harness.Eval(t, c.Beam("a"), "true", `unregister(logger_proxy),
+			register(logger_proxy, spawn(fun() -> receive {system, _, _} -> halt() end end))`)
+		p := c.Gonode("call --cast a@127.0.0.1 erlang node")
+		p.Exits(0)
+		require.Empty(t, p.StderrWithoutProgress("a@127.0.0.1"))
+	})
+}
+
 func TestCommandsWorkWhileLoggerIsStuck(t *testing.T) {
 	needs.Long(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {

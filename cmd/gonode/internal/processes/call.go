@@ -52,6 +52,8 @@ func Call(a *cli.App) *cobra.Command {
 			"input. The exit code is 7 if the function raises an exception.\n\n" +
 			"Elixir functions can be written as Module.function. Double-quoted strings are then binaries,\n" +
 			"as in Elixir. The function's output and log messages go to standard error.\n\n" +
+			"With --cast, they go to the node's console and log as soon as the command has the pid. A line from\n" +
+			"that moment may appear in both places.\n\n" +
 			"In JSON, null stands for the atom null: -i json sends null as :null, and -o json prints Elixir's\n" +
 			"nil as \"nil\".\n\n" +
 			"With --expect, the exit code is 6 if the result is different, which makes any function a health\n" +
@@ -303,7 +305,8 @@ func Eval(a *cli.App) *cobra.Command {
 		Long: "Evaluate Erlang expressions on a node and print the value of the last one. Separate them with\n" +
 			"commas or periods. Input that isn't valid Erlang is evaluated as Elixir if the node has Elixir. If\n" +
 			"EXPRESSION is -, it is read from standard input. The expressions' output and log messages go to\n" +
-			"standard error. The exit code is 7 if they raise an exception.\n\n" +
+			"standard error. The exit code is 7 if they raise an exception. They keep running on the node after\n" +
+			"--timeout has expired.\n\n" +
 			"On a terminal, the value of Elixir code is printed in Elixir's syntax.",
 		Example: "  gonode eval a@127.0.0.1 'X = 6, X * 7'\n" +
 			"  gonode eval a@127.0.0.1 '[{N, erpc:call(N, os, getpid, [])} || N <- nodes()]'\n" +

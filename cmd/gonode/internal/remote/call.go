@@ -54,6 +54,11 @@ func (t Target) run(ctx context.Context, program string, inputs map[string]any) 
 	}
 	inputs["Session"] = session.PID()
 	err = evaluate.Program{Files: programs, Name: program}.Run(ctx, call, inputs, &answer)
+	if err == nil {
+		// This call returns when the emulator's reports of crashed processes have been logged. It fails if the code has
+		// stopped the node, which doesn't change the result.
+		_, _ = t.Call(node.NoConnect(ctx), "sys", "get_state", gen.Atom("logger_proxy"), 1000)
+	}
 	if errors.Is(ctx.Err(), context.Canceled) {
 		session.Close()
 	} else {

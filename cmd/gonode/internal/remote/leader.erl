@@ -2,7 +2,8 @@
 %% node's console once the command is gone. The command itself can't be the group leader: other nodes
 %% can't reach it, and a process crashes if it prints after its group leader has exited.
 %%
-%% Input:   Session - a process of the command, which exits normally only after Ctrl-C
+%% Input:   Session - a process of the command, which exits when the command stops waiting for the code.
+%%                    It exits normally only after Ctrl-C.
 %% Defines: Apply
 %% Cost:    One process, and a filter of the logger while the command runs. If the code may have spawned
 %%          a process, the leader finally reads the group leader of every process, which takes seconds on
@@ -118,7 +119,7 @@ Lead = fun Lead(Caller, Phase, Output, Pending) ->
         {'DOWN', _, _, Session, normal} when Output =:= Command ->
             RemoveFilter(),
             Lead(Caller, WithoutCommand(Phase), undefined, Redirect(Pending, undefined));
-        {'DOWN', _, _, Command, _} when Output =:= Command ->
+        {'DOWN', _, _, Session, _} when Output =:= Command ->
             RemoveFilter(),
             Console = whereis(user),
             Redirected = Redirect(Pending, Console),
@@ -146,7 +147,6 @@ StartLeader = fun(Trace) ->
     Leader = spawn(fun() ->
         monitor(process, Caller),
         monitor(process, Session),
-        monitor(process, Command),
         receive
             {is_traced, true} -> Lead(Caller, alone, Command, #{});
             {is_traced, false} -> Lead(Caller, has_spawned, Command, #{})
@@ -169,8 +169,5 @@ Apply = fun(Module, Function, Arguments, Trace) ->
         {ok, apply(Module, Function, Arguments)}
     catch
         Class:Reason:Stack -> {Class, Reason, Stack}
-    after
-        %% This call returns when the emulator's reports of crashed processes have been logged.
-        try sys:get_state(logger_proxy, 1000) catch _:_ -> ok end
     end
 end,
