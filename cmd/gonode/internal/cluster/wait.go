@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -89,9 +90,14 @@ func (f *sourceFlags) reconnecting(a *cli.App, args []string, timeout time.Durat
 		return f.reconnectingDaemon(a)
 	}
 	var t remote.Target
+	var reportCookie sync.Once
 	query := func(ctx context.Context) (result admin.Members, err error) {
 		if t.From == nil {
-			if t, err = f.Open(ctx, a, args[0], timeout); err != nil {
+			t, err = f.Open(ctx, a, args[0], timeout)
+			if errors.Is(err, cli.ErrNoCookie) {
+				reportCookie.Do(func() { a.Report(fmt.Errorf("waiting for the cookie: %w", err)) })
+			}
+			if err != nil {
 				return result, err
 			}
 		}
