@@ -115,11 +115,20 @@ func TestGlobalNameConflictKillsOneProcess(t *testing.T) {
 	})
 }
 
-// With -connect_all false, connected nodes don't share their names, so a name that b still lists must not be restored on a.
 func TestUnregisteredNameStaysFreeWithoutConnectAll(t *testing.T) {
+	testUnregisteredNameStaysFree(t, "-connect_all", "false")
+}
+
+func TestUnregisteredNameStaysFreeWithGlobalGroups(t *testing.T) {
+	testUnregisteredNameStaysFree(t, "-kernel", "global_groups",
+		"[{east,['a@127.0.0.1']},{west,['b@127.0.0.1']},{north,['later@127.0.0.1']}]")
+}
+
+// With the given arguments, connected nodes don't share their names, so a name that b still lists must not be restored on a.
+func testUnregisteredNameStaysFree(t *testing.T, args ...string) {
 	needs.Long(t)
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
-		alone := func(o *beam.Options) { o.Args = append(o.Args, "-connect_all", "false") }
+		alone := func(o *beam.Options) { o.Args = append(o.Args, args...) }
 		a, b, later := c.Beam("a", alone), c.Beam("b", alone), c.Beam("later", alone)
 		g := c.GoNode("go", harness.Quietly)
 		harness.Eval(t, a, "pong", "net_adm:ping('%s')", b.Name())
