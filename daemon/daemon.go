@@ -26,6 +26,9 @@ type Options struct {
 	//
 	// Configure may modify the strategies in cfg.Topologies. A strategy is created again if a reload changes its topology,
 	// or if Configure changes cfg.Name, cfg.EPMDPort or cfg.Logger. Only changes to its exported fields are kept then.
+	//
+	// A field, list or strategy.Source that Configure has changed no longer follows the file on a reload. The exception is
+	// a list to which Configure has only appended.
 	Configure func(cfg *node.Config)
 
 	// Start is called after the node has started. It should set up services and processes, and then return. If it returns

@@ -4,7 +4,8 @@
 //	pid, err := global.Whereis(ctx, n, gen.Atom("stock"))
 //
 // A Go node takes no part in global's protocol. It delegates to the connected Erlang nodes, so the package also works on
-// a hidden node. A hidden Erlang node has names of its own, so it is used only while no visible one is connected.
+// a hidden node. A hidden Erlang node has names of its own, so it is used only while no visible one is connected. The
+// topology of a hidden Go node must list all members of the cluster, because that node doesn't look for them by default.
 //
 // # Lost connections
 //
@@ -28,5 +29,6 @@
 // The package treats all visible Erlang nodes as one cluster, even if they aren't connected to each other, because it
 // can't tell separate clusters from a partition or a node that is still booting. A name is registered in all of them, and
 // is taken if it is taken in any. If they have different owners for a name, Whereis prefers the node that has been
-// connected longest, and the Go node doesn't register that name again until the other owner is gone.
+// connected longest, and the Go node doesn't register that name again until the other owner is gone. Global groups
+// (see Erlang's global_group module) also count as one cluster.
 package global

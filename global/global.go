@@ -18,6 +18,7 @@ var ErrNoNodes = errors.New("no Erlang node is connected")
 // Register registers a local process under a global name, which can be any term. Note that the string "geo"
 // is a binary in Erlang, whereas gen.Atom("geo") is an atom. If any connected node knows another process by that name,
 // the error wraps gen.ErrTaken. A process can have several names, and registering one of them again succeeds.
+// A standby must retry Register, even right after the owner has exited, because some nodes may still list the owner.
 //
 // The process keeps the name until it exits or an Erlang node unregisters or reassigns the name, no matter which nodes
 // leave; see the package documentation for lost connections. The context applies only to the initial registration. As in

@@ -28,11 +28,14 @@ import (
 // Calls run concurrently; see [Workers] and [Queue]. A call does not start until earlier casts and messages from the
 // same sender have been handled. With Workers(1), calls and messages are handled one at a time in order of arrival, as
 // in a GenServer, so handle can keep state without locking. If a node stops reading its replies, its requests may be
-// overtaken by requests from other nodes.
+// overtaken by requests from other nodes. A forwarded call counts as a request of the node that has forwarded it, so large
+// replies to a caller that doesn't read also delay that node's calls.
 //
 // While a function handles a cast or a message, it can call its own service if it passes on its context. The call then
 // doesn't wait for other messages. If the function has first sent a message to the service, the call fails with
-// gen.ErrNotAllowed. In a goroutine that the function has started, such a call waits until the function has returned.
+// gen.ErrNotAllowed. A call from another goroutine that uses the function's context can also overtake the cast or message,
+// but waits instead of failing. With a fresh context, that goroutine's call waits for the node's own earlier casts and
+// messages as usual.
 //
 // The context is canceled when the caller times out, exits or disconnects. [Caller] returns the caller's pid. If
 // handle panics or calls runtime.Goexit, as t.FailNow does, the reason and stack trace are logged, and the caller
