@@ -14,9 +14,10 @@
 // again. Only registering takes global's lock. If a node that has stayed connected and its peers have lost a name, as
 // after global:unregister_name/1 or global:re_register_name/2, the Go node gives the name up.
 //
-// A Go node that is cut off alone is not told when another process takes its name, and its own process keeps running.
-// After it has reconnected, the other process keeps the name. The Go node checks every second whether the name is free,
-// and then registers it again. A process that must not work without its name can compare [Whereis] with its own pid.
+// While a Go node is cut off alone, or after the only Erlang node has restarted, another process such as a standby can
+// take a name whose owner keeps running. After the Go node has reconnected, it logs one warning, and the other process
+// keeps the name. The Go node checks every second whether the name is free, and then registers it again. A process that
+// must not work without its name can compare [Whereis] with its own pid.
 //
 // # Nodes that hang
 //

@@ -2,6 +2,9 @@ package global
 
 import (
 	"context"
+	"log/slog"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -130,6 +133,50 @@ func TestLostNameIsRestoredOnceItIsFree(t *testing.T) {
 		time.Sleep(settleTime)
 		require.Equal(t, pid, member.whereis("geo"))
 		require.Equal(t, pid, newcomer.whereis("geo"))
+	})
+}
+
+// lineCounter counts the lines of a log that contain text.
+type lineCounter struct {
+	text  string
+	count atomic.Int32
+}
+
+func (c *lineCounter) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), c.text) {
+		c.count.Add(1)
+	}
+	return len(line), nil
+}
+
+func TestEachLossOfNameIsLoggedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		warnings := &lineCounter{text: "name=billing"}
+		n := nodetest.Start(t, func(c *node.Config) {
+			c.Logger = slog.New(slog.NewTextHandler(warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
+		})
+		var cluster fakeCluster
+		member, peer := cluster.connect(t, n)
+		name := gen.Atom("billing")
+		require.NoError(t, Register(t.Context(), n, name, newProcess(t, n).PID()))
+		for losses := range 2 {
+			time.Sleep(settleTime)
+			require.EqualValues(t, losses, warnings.count.Load())
+			peer.Disconnect()
+			time.Sleep(settleTime)
+			standby := newProcess(t, member.node)
+			cluster.register(name, standby.PID())
+			peer.Reconnect()
+			time.Sleep(settleTime)
+			require.EqualValues(t, losses+1, warnings.count.Load())
+			standby.Close()
+		}
+
+		time.Sleep(settleTime)
+		cluster.register(name, newProcess(t, member.node).PID())
+		nodetest.NewPeer(t, n)
+		time.Sleep(settleTime)
+		require.EqualValues(t, 2, warnings.count.Load(), "a name that was reassigned on purpose isn't lost")
 	})
 }
 

@@ -145,14 +145,30 @@ func (k *keeper) restore(ctx context.Context, registrations []*registration, con
 		if v.isGivenUp(i, r.pid, r.witnesses) { // only this goroutine changes r.witnesses
 			v.taken[i] = true
 			r.box.Close()
+			r.isLost = true // on purpose, so no warning is needed
 		}
 	}
 	if err := v.fill(ctx); err != nil {
 		k.node.Logger().Debug("restoring global names failed", "error", err)
 	}
+	warnOfLostNames(v)
 	keepersMu.Lock()
 	defer keepersMu.Unlock()
 	for i, r := range registrations {
 		r.connections, r.settled, r.witnesses = connections, v.isSettled(i), v.witnesses(i, r.witnesses)
+	}
+}
+
+// warnOfLostNames logs a warning for each running process whose name another process has newly taken.
+func warnOfLostNames(v *view) {
+	for i, r := range v.registrations {
+		if v.isSettled(i) {
+			r.isLost = false
+		}
+		if v.taken[i] && !r.isLost && isAlive(v.node, r.pid) {
+			r.isLost = true
+			v.node.Logger().Warn("another process has taken a global name; its previous owner keeps running",
+				"name", etf.FormatLimit(r.name, 100), "pid", etf.Format(r.pid))
+		}
 	}
 }

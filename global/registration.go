@@ -21,6 +21,8 @@ type registration struct {
 	connections []uint64 // the IDs of the connections when the name was last registered or found
 	settled     bool     // all Erlang nodes knew the name then
 	witnesses   witnesses
+
+	isLost bool // the keeper has noticed that the process has lost the name; only its goroutine uses this field
 }
 
 func newRegistration(ctx context.Context, n *node.Node, name any, pid gen.PID) (*registration, error) {
