@@ -147,9 +147,6 @@ func TestProcessCanFinishPrintingAsCommandEnds(t *testing.T) {
 // connected, the job blocks the formatting of the exception, for which Erlang calls gen_statem:call(Job, Stack).
 func TestJobLogsOnNodeBeforeCommandDisconnects(t *testing.T) {
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
-		if c.Release == "23" {
-			t.Skip("OTP 23 can't format exceptions")
-		}
 		a := c.Beam("a")
 		p := c.Gonode(`eval a@127.0.0.1 --timeout 10m 'Job = spawn(fun() -> ` +
 			`gonode_test:wait(fun() -> group_leader() =:= whereis(user) end), logger:notice("imported a row"), ` +
