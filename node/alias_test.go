@@ -3,13 +3,18 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"gonode/epmd"
 	"gonode/events"
+	"gonode/internal/testkit/freeport"
+	"gonode/strategy"
 	"gonode/strategy/engine"
 )
 
@@ -56,4 +61,151 @@ func TestNodeAtFormerAddressOfConnectedNodeIsConnected(t *testing.T) {
 	book.start(t, "shop@web1.test", []string{listed})
 	require.Equal(t, "shop@web1.test", decision(t, decisions, engine.KindRenamed, listed).Peer)
 	require.NoError(t, n.Discovery().WaitMembers(testContext(t), 2))
+}
+
+// A strategy may list a node under an IP address that differs from the host in its real name. This also applies to the
+// local node.
+func TestNodeListedByAddressIsConnectedByItsRealName(t *testing.T) {
+	t.Parallel()
+	port := freeport.Get()
+	b := start(t, "b@127.0.0.1", port)
+	list := strategy.Func(func(ctx context.Context, out chan<- strategy.Set) error {
+		nodes := strategy.Nodes("list", "b@10.0.0.2", "a@10.0.0.1")
+		return strategy.Send(ctx, out, strategy.Set{Nodes: nodes})
+	})
+	var a *Node
+	known := make(chan struct{})
+	a = start(t, "a@127.0.0.1", port, func(cfg *Config) {
+		cfg.Topologies = strategy.Sources(list)
+		cfg.Resolve = func(_ context.Context, name string) (string, error) {
+			<-known
+			if name[0] == 'a' {
+				return a.Addr().String(), nil
+			}
+			return b.Addr().String(), nil
+		}
+	})
+	close(known)
+	require.NoError(t, a.Discovery().WaitMembers(testContext(t), 1))
+	require.Equal(t, "b@127.0.0.1", a.Nodes()[0].Name)
+	require.NoError(t, a.Discovery().WaitMembers(testContext(t), 0), "the node doesn't wait for the other names")
+	require.Contains(t, a.Discovery().Explain("b@10.0.0.2").String(), "the node identifies itself as b@127.0.0.1")
+	require.Contains(t, a.Discovery().Explain("a@10.0.0.1").String(), "it is this node")
+	var listed []string
+	for _, status := range a.Discovery().Status() {
+		listed = append(listed, status.Node)
+	}
+	require.Equal(t, []string{"b@127.0.0.1"}, listed)
+}
+
+// The strategy knows only the node's host and port.
+func TestNodeListedByPortIsConnectedByItsRealName(t *testing.T) {
+	t.Parallel()
+	port := freeport.Get()
+	b := start(t, "shop-1@127.0.0.1", port)
+	node := strategy.Node{Name: "unknown@127.0.0.1", Address: b.Addr().String(), Basename: "shop-*"}
+	a := start(t, "a@127.0.0.1", port, func(cfg *Config) {
+		cfg.Topologies = strategy.Sources(strategy.Func(func(ctx context.Context, out chan<- strategy.Set) error {
+			return strategy.Send(ctx, out, strategy.Set{Nodes: []strategy.Node{node}})
+		}))
+		cfg.Resolve = func(context.Context, string) (string, error) { return "", errors.New("there is no epmd") }
+	})
+	require.NoError(t, a.Discovery().WaitMembers(testContext(t), 1))
+	require.Equal(t, "shop-1@127.0.0.1", a.Nodes()[0].Name)
+}
+
+// The strategy knows only the nodes' IP addresses.
+func TestShortNameNodesListedByAddressAreConnected(t *testing.T) {
+	t.Parallel()
+	port := freeport.Get()
+	local := func(cfg *Config) { cfg.Listen = "127.0.0.1:0" }
+	short, long := start(t, "b@two", port, local), start(t, "c@10.0.0.3", port, local)
+	list := strategy.Func(func(ctx context.Context, out chan<- strategy.Set) error {
+		return strategy.Send(ctx, out, strategy.Set{Nodes: strategy.Nodes("list", "b@10.0.0.2", "c@10.0.0.3")})
+	})
+	a := start(t, "a@one", port, local, func(cfg *Config) {
+		cfg.Topologies = strategy.Sources(list)
+		cfg.Resolve = func(_ context.Context, name string) (string, error) {
+			if name[0] == 'b' {
+				return short.Addr().String(), nil
+			}
+			return long.Addr().String(), nil
+		}
+	})
+	require.NoError(t, a.Discovery().WaitMembers(testContext(t), 1))
+	require.Equal(t, "b@two", a.Nodes()[0].Name)
+	require.ErrorContains(t, a.Connect(testContext(t), "c@10.0.0.3"), "long and short node names do not mix")
+	require.Empty(t, long.Nodes())
+}
+
+// A new container has the address of the old one, but another host name, and the old name no longer resolves.
+func TestReplacementOfNodeListedByAddressIsConnected(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []string{"epmd", "address", "guess"} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			port, address := freeport.Get(), fmt.Sprintf("127.0.0.1:%d", freeport.Get())
+			var running atomic.Value // the name that resolves
+			container := func(name string) *Node {
+				running.Store(name)
+				return start(t, name, port, func(cfg *Config) { cfg.Listen = address })
+			}
+			listed := map[string]strategy.Node{
+				"epmd":    {Name: "app@10.0.0.2"},
+				"address": {Name: "app@10.0.0.2", Address: address},
+				"guess":   {Name: "go@10.0.0.2", Address: address, Basename: "*"},
+			}[kind]
+			old := container("app@old")
+			a := start(t, "a@one", port, func(cfg *Config) {
+				cfg.Listen = "127.0.0.1:0"
+				cfg.MeshInterval = -1
+				cfg.Topologies = strategy.Sources(strategy.Func(func(ctx context.Context, out chan<- strategy.Set) error {
+					return strategy.Send(ctx, out, strategy.Set{Nodes: []strategy.Node{listed}})
+				}))
+				cfg.Resolve = func(_ context.Context, name string) (string, error) {
+					if name == running.Load() || kind == "epmd" && name == listed.Name {
+						return address, nil
+					}
+					return "", &net.DNSError{Err: "no such host", Name: name, IsNotFound: true}
+				}
+			})
+			require.NoError(t, a.Discovery().WaitMembers(testContext(t), 0))
+			require.NoError(t, a.Discovery().WaitMembers(testContext(t), 1))
+			sub := a.Events().Subscribe(testContext(t), events.Discovery())
+			defer sub.Close()
+			await := func(kind, node string) events.Decision {
+				for {
+					if d := next[events.Decision](t, sub); d.Kind == kind && d.Node == node {
+						return d
+					}
+				}
+			}
+
+			running.Store("")
+			require.NoError(t, old.Shutdown(testContext(t)))
+			require.NotContains(t, await(engine.KindFailed, "app@old").Reason, "no such host")
+
+			container("app@new")
+			require.Equal(t, "it has been replaced by app@new", await(engine.KindUnwanted, "app@old").Reason)
+			require.Equal(t, "app@new", await(engine.KindRenamed, listed.Name).Peer)
+			require.NoError(t, a.Discovery().WaitMembers(testContext(t), 1))
+			status := a.Discovery().Status()
+			require.Len(t, status, 1)
+			require.Equal(t, "app@new", status[0].Node)
+			require.Equal(t, listed.Name, status[0].Wants[0].Listed)
+		})
+	}
+}
+
+// An SRV record may lead to the local node under any guessed name.
+func TestOwnPortUnderGuessedNameIsNotMissing(t *testing.T) {
+	t.Parallel()
+	source := make(fakeStrategy)
+	a := start(t, "a@127.0.0.1", freeport.Get(), discovers(source, engine.PruneNever))
+	sub := a.Events().Subscribe(t.Context(), events.Discovery())
+	defer sub.Close()
+	source <- strategy.Set{Nodes: []strategy.Node{{Name: "a-9100@127.0.0.1", Address: a.Addr().String(), Basename: "*"}}}
+	require.Equal(t, engine.KindWanted, next[events.Decision](t, sub).Kind)
+	require.Equal(t, engine.KindRenamed, next[events.Decision](t, sub).Kind)
+	require.Empty(t, a.Discovery().Status())
 }

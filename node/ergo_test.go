@@ -274,3 +274,14 @@ func TestStoppingTheRuntimeShutsDownTheNode(t *testing.T) {
 		})
 	}
 }
+
+func TestErgoUptimeDoesNotDependOnCreation(t *testing.T) {
+	began := time.Now().Unix()
+	runtime := start(t, "a@127.0.0.1", freeport.Get()).Runtime()
+	info, err := runtime.Info()
+	require.NoError(t, err)
+	for _, uptime := range []int64{info.Uptime, runtime.Uptime()} {
+		require.GreaterOrEqual(t, uptime, int64(0))
+		require.LessOrEqual(t, uptime, time.Now().Unix()-began)
+	}
+}

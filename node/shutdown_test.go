@@ -317,3 +317,123 @@ func TestHangingTerminateOnlyCausesWarning(t *testing.T) {
 		})
 	}
 }
+
+func TestShutdownDeliversCastToNodeThatIsBeingDialed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		script, shop := nodetest.Start(t), nodetest.Start(t)
+		audit, err := shop.Mailbox("audit")
+		require.NoError(t, err)
+		require.NoError(t, script.Cast(t.Context(), gen.ProcessID{Name: "audit", Node: gen.Atom(shop.Name())}, gen.Atom("done")))
+		require.NoError(t, script.Shutdown(t.Context()))
+		m, err := audit.Receive(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, gen.Atom("done"), m.Body)
+	})
+}
+
+func TestShutdownWaitsOnlyForDialsWithMessages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		frozen := nodetest.NewPeer(t, nodetest.Start(t))
+		frozen.Suspend()
+		server := gen.ProcessID{Name: "audit", Node: gen.Atom(frozen.Name())}
+		shutdownTime := func(n *node.Node, limit time.Duration) time.Duration {
+			ctx, cancel := context.WithTimeout(t.Context(), limit)
+			defer cancel()
+			begin := time.Now()
+			require.NoError(t, n.Shutdown(ctx))
+			return time.Since(begin).Truncate(100 * time.Millisecond)
+		}
+
+		watcher := nodetest.Start(t)
+		box, err := watcher.Mailbox("")
+		require.NoError(t, err)
+		_, err = box.Monitor(t.Context(), server)
+		require.NoError(t, err)
+		require.Zero(t, shutdownTime(watcher, time.Minute))
+
+		for limit, want := range map[time.Duration]time.Duration{time.Minute: 3 * time.Second, 2 * time.Second: time.Second} {
+			sender := nodetest.Start(t)
+			require.NoError(t, sender.Cast(t.Context(), server, 1))
+			require.Equal(t, want, shutdownTime(sender, limit))
+		}
+	})
+}
+
+func TestDialTakesNoTimeFromTerminate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		frozen := nodetest.NewPeer(t, nodetest.Start(t))
+		frozen.Suspend()
+		server := gen.ProcessID{Name: "audit", Node: gen.Atom(frozen.Name())}
+		n := nodetest.Start(t)
+		var saved atomic.Bool
+		startSaver(t, n, func(*saver) {
+			time.Sleep(3 * time.Second)
+			saved.Store(true)
+		})
+		require.NoError(t, n.Cast(t.Context(), server, 1))
+		// The shutdown waits for this function, so its call must not wait for the dial.
+		require.NoError(t, n.Export("app", "ask", func() error { return n.Call(context.Background(), server, 1, nil) }))
+		go n.RPC(t.Context(), n.Name(), "app", "ask", nil) // exits during the shutdown
+		synctest.Wait()
+
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		require.NoError(t, n.Shutdown(ctx))
+		require.True(t, saved.Load())
+	})
+}
+
+func TestStoppingTheRuntimeFromUserCodeDoesNotStall(t *testing.T) {
+	const service = gen.Atom("app")
+	nothing := func(context.Context, int) (int, error) { return 0, nil }
+	for name, stop := range map[string]func(*testing.T) *node.Node{
+		"Serve": func(t *testing.T) *node.Node {
+			n := nodetest.Start(t)
+			require.NoError(t, node.Serve(n, "app", func(context.Context, int) (int, error) { n.Runtime().Stop(); return 0, nil }))
+			require.NoError(t, n.Call(t.Context(), service, 1, etf.OK(nil)))
+			return n
+		},
+		"OnMessage": func(t *testing.T) *node.Node {
+			n := nodetest.Start(t)
+			require.NoError(t, node.Serve(n, "app", nothing, node.OnMessage(func(context.Context, int) { n.Runtime().Stop() })))
+			require.NoError(t, n.Cast(t.Context(), service, 1))
+			return n
+		},
+		"middleware": func(t *testing.T) *node.Node {
+			var n *node.Node
+			stop := func(ctx context.Context, _ *node.CallInfo, next func(context.Context) error) error {
+				n.Runtime().Stop()
+				return next(ctx)
+			}
+			n, peer := nodetest.Pair(t, func(c *node.Config) { c.Middleware = []node.Middleware{stop} })
+			require.NoError(t, n.Export("app", "one", func() int { return 1 }))
+			peer.RPC("app", "one").Returns(1)
+			return n
+		},
+		"function that a middleware runs in a goroutine": func(t *testing.T) *node.Node {
+			detach := func(ctx context.Context, _ *node.CallInfo, next func(context.Context) error) error {
+				result := make(chan error)
+				go func() { result <- next(ctx) }() // exits when the function returns
+				return <-result
+			}
+			n, peer := nodetest.Pair(t, func(c *node.Config) { c.Middleware = []node.Middleware{detach} })
+			require.NoError(t, n.Export("app", "quit", func() { n.Runtime().Stop() }))
+			peer.RPC("app", "quit")
+			return n
+		},
+		"OnDrain": func(t *testing.T) *node.Node {
+			n := nodetest.Start(t)
+			n.OnDrain(n.Runtime().Stop)
+			require.NoError(t, n.Shutdown(t.Context()))
+			return n
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				begin := time.Now()
+				<-stop(t).Done()
+				require.Less(t, time.Since(begin), time.Second)
+			})
+		})
+	}
+}

@@ -202,3 +202,26 @@ func TestIdleStreamsCountTowardMemoryLimit(t *testing.T) {
 	c.box.Close()
 	requireReleased(t, a)
 }
+
+func TestStreamsAreRefusedWhileUnreadItemsExceedLimit(t *testing.T) {
+	t.Parallel()
+	a, b := twoNodes(t, func(c *Config) { c.maxUnread = 1 << 20 })
+	require.NoError(t, ServeMethods(a, "images", Methods{"all": func() iter.Seq[[]byte] {
+		return func(yield func([]byte) bool) {
+			for yield(make([]byte, 2<<20)) {
+			}
+		}
+	}}))
+	reader := mailbox(t, b, "")
+	open := func(stream *gen.PID) error {
+		return reader.Call(testContext(t), gen.ProcessID{Name: "images", Node: a.name}, gen.Atom("all"), etf.OK(stream))
+	}
+	var first gen.PID
+	require.NoError(t, open(&first))
+	require.Eventually(t, func() bool { return a.services.Usage().StreamBytes > 0 }, patience, time.Millisecond)
+	require.ErrorContains(t, open(new(gen.PID)), "overloaded")
+
+	require.NoError(t, reader.Exit(first, gen.Atom("shutdown")))
+	require.Eventually(t, func() bool { return a.services.Usage().StreamBytes == 0 }, patience, time.Millisecond)
+	require.NoError(t, open(new(gen.PID)))
+}

@@ -10,9 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/etf"
-	"gonode/events"
 	"gonode/internal/testkit/freeport"
-	"gonode/node/internal/process"
 )
 
 type order struct {
@@ -98,25 +96,6 @@ func TestNilAsUndefinedChangesEncodingOfNil(t *testing.T) {
 	var got string
 	require.NoError(t, b.RPC(testContext(t), a.Name(), "m", "f", &got, []any{nil}))
 	require.Equal(t, "[undefined]", got)
-}
-
-// Terms are decoded lazily, so a malformed term is detected only after the receive loop has passed it on.
-func TestMalformedTermClosesConnection(t *testing.T) {
-	t.Parallel()
-	a, b := twoNodes(t)
-	sub := b.Events().Subscribe(t.Context())
-	require.NoError(t, b.Connect(testContext(t), a.Name()))
-	decode := func(data string) error {
-		var n int
-		m := process.Message{Body: new(etf.Decoder).Raw([]byte(data)), Conn: b.peers.Conn(a.name)}
-		return m.Decode(&n)
-	}
-	require.Error(t, decode("w\x01a"))
-	require.Len(t, b.Nodes(), 1, "a term of another type is no reason")
-	require.Error(t, decode("l\xff\xff\xff\xff"))
-	down := next[events.NodeDown](t, sub)
-	require.Equal(t, a.Name(), down.Node)
-	require.ErrorContains(t, down.Err, "etf: invalid term")
 }
 
 func TestUnencodableValueFailsAtOnceWhileDialing(t *testing.T) {

@@ -49,3 +49,17 @@ func TestFunctionsAreCanceledWhenCallerDisconnects(t *testing.T) {
 		require.Equal(t, "none", n.Stats().Unfinished())
 	})
 }
+
+// lazyResult needs the context of its function while it is encoded.
+type lazyResult struct{ err func() error }
+
+func (r lazyResult) MarshalETF() (any, error) { return gen.Atom("loaded"), r.err() }
+
+func TestRexEncodesTheResultBeforeItCancelsTheContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, peer := nodetest.Pair(t)
+		require.NoError(t, n.Export("app", "load", func(ctx context.Context) lazyResult { return lazyResult{ctx.Err} }))
+		request := etf.Tuple{etf.Atom("call"), etf.Atom("app"), etf.Atom("load"), etf.List{}, etf.Atom("user")}
+		peer.Call("rex", request).Returns(etf.Atom("loaded"))
+	})
+}

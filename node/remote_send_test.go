@@ -222,3 +222,28 @@ func TestCallsAndMonitorsWaitForPendingConnection(t *testing.T) {
 		require.NoError(t, receive(t, results))
 	}
 }
+
+// Messages to a process that doesn't exist are counted separately from messages that are dropped because a mailbox is full.
+func TestUndeliveredMessagesAreCounted(t *testing.T) {
+	t.Parallel()
+	port := freeport.Get()
+	a, b := start(t, "a@127.0.0.1", port), start(t, "b@127.0.0.1", port)
+	stuck := make(chan any)
+	_, err := b.Runtime().SpawnRegister("slow", func() gen.ProcessBehavior { return &recorder{got: stuck} },
+		gen.ProcessOptions{MailboxSize: 5})
+	require.NoError(t, err)
+	run(t, a, func(p *taskActor) error {
+		for range 20 {
+			if err := p.Send(gen.ProcessID{Name: "slow", Node: "b@127.0.0.1"}, gen.Atom("x")); err != nil {
+				return err
+			}
+		}
+		return p.Send(gen.ProcessID{Name: "nobody", Node: "b@127.0.0.1"}, gen.Atom("x"))
+	})
+	require.Eventually(t, func() bool { return b.Stats().Undelivered == 1 }, patience, time.Millisecond)
+	lost := b.Stats().MailboxFull
+	require.NotZero(t, lost)
+	for range 20 - lost {
+		receive(t, stuck)
+	}
+}
