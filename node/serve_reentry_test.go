@@ -182,3 +182,18 @@ func testBackgroundCall(t *testing.T) {
 	require.NoError(t, <-stored)
 	require.ErrorContains(t, n.Call(t.Context(), gen.Atom("cache"), gen.Atom("waits"), etf.OK(nil)), "calling_self")
 }
+
+// Only a call from another goroutine waits for the function to return.
+func TestSingleWorkerCallingItselfFailsAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.Start(t)
+		require.NoError(t, node.ServeMethods(n, "cache", node.Methods{
+			"store":   func() {},
+			"refresh": func(ctx context.Context) error { return n.Call(ctx, gen.Atom("cache"), gen.Atom("store"), nil) },
+		}, node.Workers(1)))
+
+		began := time.Now()
+		require.ErrorContains(t, n.Call(t.Context(), gen.Atom("cache"), gen.Atom("refresh"), etf.OK(nil)), "calling_self")
+		require.Zero(t, time.Since(began))
+	})
+}
