@@ -71,6 +71,7 @@ func TestParseYAML(t *testing.T) {
 		"several documents":  {"- a@h\n---\n- b@h\n", "a@h b@h"},
 
 		// YAML rejects these lists, or doesn't read them as nodes.
+		"Erlang map":               {"['a@h',\n #{name => 'b@h', address => \"h:1\"},\n 'c@h']", "a@h b@h=h:1 c@h"},
 		"tabs":                     {"- name: a@h\n\taddress: h:1\n", "a@h=h:1"},
 		"tabs and sorted keys":     {"- name: a@h\n- address: h:1\n\tname: b@h\n", "a@h b@h=h:1"},
 		"final colon":              {"- a@fd00::\n- b@h", "a@fd00:: b@h"},

@@ -15,6 +15,9 @@ import (
 // consists entirely of valid nodes. The other parsers report the errors, and also accept text that YAML doesn't, such as
 // tabs or an unquoted [::1]:9100.
 func parseYAML(text string) []strategy.Node {
+	if strings.Contains(text, "#{") { // YAML would skip an Erlang map as a comment
+		return nil
+	}
 	dec := yaml.NewDecoder(strings.NewReader(text))
 	var document yaml.Node
 	if err := dec.Decode(&document); err != nil {
