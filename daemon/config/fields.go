@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"gonode/etf"
 	"gonode/internal/util/input"
 )
 
@@ -94,6 +95,9 @@ func describe(f reflect.StructField, to reflect.Value, parse func(reflect.Value,
 // isFreeText reports whether a field of type t stores any string that it is given, instead of interpreting it.
 func isFreeText(t reflect.Type, tag reflect.StructTag) bool {
 	if _, parsesItself := reflect.New(t).Interface().(encoding.TextUnmarshaler); parsesItself {
+		return false
+	}
+	if t == reflect.TypeFor[etf.Atom]() {
 		return false
 	}
 	return t.Kind() == reflect.String && tag.Get("oneof") == "" && tag.Get("content") != "true"

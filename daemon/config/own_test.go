@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gonode/etf"
 	"gonode/strategy"
 )
 
@@ -171,6 +172,7 @@ func TestDefaultsAndQuotedStringsInProgramSettingsAreNotCleaned(t *testing.T) {
 		Tags  []string   `config:"tags" default:":a, :b"`
 		Mode  string     `config:"mode" oneof:"fast slow"`
 		Level slog.Level `config:"level"`
+		Name  etf.Atom   `config:"name"`
 	}
 	read := func(l *Layer) settings {
 		var s settings
@@ -198,6 +200,10 @@ func TestDefaultsAndQuotedStringsInProgramSettingsAreNotCleaned(t *testing.T) {
 	require.Equal(t, []string{":a", "b"}, s.Tags)
 	require.Equal(t, "fast", s.Mode)
 	require.Equal(t, slog.LevelWarn, s.Level)
+
+	s = read(layer(t, "f.yaml", `app: {tags: "[:a, :b]", name: ":stock"}`))
+	require.Equal(t, []string{"a", "b"}, s.Tags)
+	require.EqualValues(t, "stock", s.Name)
 
 	_, err := Merge(nil, Own(new(settings)), layer(t, "f.yaml", `app: {text: ""}`))
 	require.ErrorContains(t, err, "want a non-empty string")

@@ -181,8 +181,9 @@ func (o option) itemsOf(v value) []value {
 			items = append(items, p.value)
 		}
 	case v.isText() && o.items == nil:
+		isTerm := strings.HasPrefix(v.text, "[") // a list in Erlang's or Elixir's syntax, such as [:a, :b]
 		for _, text := range o.split(v.text) {
-			items = append(items, value{at: v.at, text: text, exact: v.exact})
+			items = append(items, value{at: v.at, text: text, exact: v.exact && !isTerm})
 		}
 	default:
 		items = []value{v}
