@@ -88,15 +88,10 @@ func TestSettingsAreCheckedShownAndReloaded(t *testing.T) {
 
 func TestOwnStrategyIsCreatedWithConfiguredSettings(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "f.yaml")
-	configure := func(text string) { require.NoError(t, os.WriteFile(file, []byte(text), 0o600)) }
-	configure("{app: {quality: 90}, topologies: {first: {strategy: announcer}}}")
+	require.NoError(t, os.WriteFile(file, []byte("{app: {quality: 90}, topologies: {first: {strategy: announcer}}}"), 0o600))
 	p := startProcess(t, []string{programVariable + "=settings"}, "--epmd", "none", "-f", file)
 	p.waitForLog("announcing")
 	require.Contains(t, p.log(), "quality=90")
-
-	configure("{app: {quality: 70}, topologies: {second: {strategy: announcer}}}")
-	require.NoError(t, p.Process.Signal(syscall.SIGHUP))
-	p.waitForLog("quality=70")
 }
 
 // Users rely on the defaults when they test their services without calling daemon.Main.

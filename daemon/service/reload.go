@@ -31,12 +31,12 @@ func (r *reloader) reload(ctx context.Context) error {
 	log := r.env.Logger
 	next, applied, err := r.reconfigure(ctx)
 	if err != nil {
-		useSettings(r.app, r.config) // reconfigure may have replaced them
 		log.ErrorContext(ctx, "configuration not reloaded", "error", err)
 		return err
 	}
 	r.config = next
 	r.level.Set(cli.LogLevel(next.LogLevel))
+	useSettings(r.app, next)
 	log.InfoContext(ctx, "configuration reloaded", "applied", fmt.Sprint(applied))
 	if pending := r.started.Changes(next).Restart; len(pending) > 0 {
 		log.WarnContext(ctx, "changed settings need a restart", "keys", fmt.Sprint(pending))
@@ -44,8 +44,8 @@ func (r *reloader) reload(ctx context.Context) error {
 	return nil
 }
 
-// reconfigure reads and checks the configuration, and applies its app and discovery settings. It also returns the
-// reloadable keys that have changed.
+// reconfigure reads and checks the configuration, and applies its discovery settings. It also returns the reloadable keys
+// that have changed.
 func (r *reloader) reconfigure(ctx context.Context) (next *config.Config, changed []string, err error) {
 	next, err = r.flags.merge(ctx, r.app, r.flagSet)
 	if err != nil {
@@ -54,7 +54,6 @@ func (r *reloader) reconfigure(ctx context.Context) (next *config.Config, change
 	if err := r.check(next); err != nil {
 		return nil, nil, err
 	}
-	useSettings(r.app, next)
 	sources, outdated, err := r.nextSources(next)
 	if err != nil {
 		return nil, nil, err

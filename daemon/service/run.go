@@ -316,8 +316,7 @@ type activeConfig struct {
 	checksums     map[strategy.Strategy]string // of the files that each strategy in sources has started with
 }
 
-// useSettings hands the values in the app section to the program. Call it before creating the strategies, because the
-// program's own strategies may read those values.
+// useSettings hands the values in the app section to the program.
 func useSettings(a *cli.App, c *config.Config) {
 	if a.Settings.Use != nil {
 		a.Settings.Use(c.Own())
@@ -337,7 +336,7 @@ func (f *NodeFlags) prepare(ctx context.Context, a *cli.App, fs *pflag.FlagSet) 
 	if cfg.Cookie, err = f.Cookie.Load(a); err != nil {
 		return cfg, nil, err
 	}
-	useSettings(a, c)
+	useSettings(a, c) // first, because the program's own strategies may read them
 	active.env = envOf(&cfg)
 	if active.sources, err = c.Sources(active.env, nil); err != nil {
 		return cfg, nil, &cli.UsageError{Err: err}
