@@ -306,7 +306,8 @@ func Eval(a *cli.App) *cobra.Command {
 			"commas or periods. Input that isn't valid Erlang is evaluated as Elixir if the node has Elixir. If\n" +
 			"EXPRESSION is -, it is read from standard input. The expressions' output and log messages go to\n" +
 			"standard error. The exit code is 7 if they raise an exception. They keep running on the node after\n" +
-			"--timeout has expired.\n\n" +
+			"--timeout has expired. If they start a process, a line that it prints as the command ends may also\n" +
+			"appear on the node's console.\n\n" +
 			"On a terminal, the value of Elixir code is printed in Elixir's syntax.",
 		Example: "  gonode eval a@127.0.0.1 'X = 6, X * 7'\n" +
 			"  gonode eval a@127.0.0.1 '[{N, erpc:call(N, os, getpid, [])} || N <- nodes()]'\n" +
