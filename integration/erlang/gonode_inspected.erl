@@ -1,7 +1,7 @@
 %% Applications and large amounts of data that inspection must neither disturb nor overlook.
 -module(gonode_inspected).
 -export([run/1, server/1, recursive/0, sibling/0, blocks_on_restart/0, blocks_once/1, run_pool/0, fill/0]).
--export([run_temporaries/0, pool/2]).
+-export([run_temporaries/0, pool/2, pool/3]).
 -export([last_in_pool/0, start/2, stop/1, init/1, handle_call/3, handle_cast/2]).
 
 %% Starts the application shop, whose top process is started by the given function.
@@ -86,8 +86,11 @@ last_in_pool() ->
 
 %% Starts a simple_one_for_one supervisor with Count children.
 -spec pool(supervisor:child_spec(), pos_integer()) -> {ok, pid()}.
-pool(Child, Count) ->
-    {ok, Pool} = gonode_crashes:supervisor(#{strategy => simple_one_for_one}, [Child]),
+pool(Child, Count) -> pool(Child, Count, 1).
+
+-spec pool(supervisor:child_spec(), pos_integer(), non_neg_integer()) -> {ok, pid()}.
+pool(Child, Count, Intensity) ->
+    {ok, Pool} = gonode_crashes:supervisor(#{strategy => simple_one_for_one, intensity => Intensity}, [Child]),
     [{ok, _} = supervisor:start_child(Pool, []) || _ <- lists:seq(1, Count)],
     {ok, Pool}.
 

@@ -173,6 +173,20 @@ func TestDynamicChildOfRestartingSupervisorIsReported(t *testing.T) {
 	})
 }
 
+// The supervisor gives up at the first crash, so it never has any restarts. It is a dynamic child itself.
+func TestDynamicChildOfSupervisorThatGivesUpAtOnceIsReported(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		harness.Eval(t, c.Beam("shop"), "ok", `logger:set_primary_config(level, none),
+			Pool = fun(Id, Intensity, Child) ->
+				#{id => Id, modules => [Id], type => supervisor, start => {gonode_inspected, pool, [Child, 1, Intensity]}}
+			end,
+			Job = #{id => job, modules => [job], start => {gonode_crashes, crasher, [300, closed]}},
+			gonode_crashes:run(#{}, [Pool(tenants, 1000, Pool(jobs, 0, Job))])`)
+		require.Equal(t, "The last exit reason was closed.", requireFinding(c, "shop", "job on shop has restarted ").Why)
+	})
+}
+
 // The process that keeps crashing is a child of Elixir's DynamicSupervisor.
 func TestDashboardKeepsCountingRestarts(t *testing.T) {
 	harness.WithElixir(t, func(t *testing.T, c *harness.Cluster) {

@@ -19,6 +19,7 @@
 %%   Pid                      {Child, IsSupervisor} for each running child, where Child is its name
 %%   {crashes, Child}         {Count, LastCrash}
 %%   {restartable, Child}     true if the child is known not to be temporary
+%%   {gave_up, Child}         true if the child has exited with the reason shutdown
 %%   {installed, Supervisor}  true if it has the debug function
 %%   {due, Supervisor}        true if a timer for another scan is running
 %%   {asked, Supervisor}      true if it hasn't yet replied to a scan
@@ -69,7 +70,8 @@ CountExit = fun(Pid, #{reason := Reason} = Crash) ->
     case {erase(Pid), Reason} of
         {undefined, _} -> ok;
         {_, <<"normal">>} -> ok;
-        {{_, false}, <<"shutdown">>} -> ok;
+        {{Child, false}, <<"shutdown">>} -> put({gave_up, Child}, true);
+        {{Child, true}, <<"shutdown">>} -> put({gave_up, Child}, true), CountCrash(Child, Crash);
         {{Child, _}, _} -> CountCrash(Child, Crash)
     end
 end,
@@ -111,15 +113,17 @@ NoteChild = fun
 end,
 
 %% A dynamic child may be temporary, like a task or a connection. So it and its descendants only count
-%% once their supervisor has restarted a child. That is recorded by the child's name, because a
-%% supervisor that is itself restarted forgets its restarts.
+%% once their supervisor has restarted a child, or has been restarted after giving up on one. That is
+%% recorded by the child's name, because a supervisor that is itself restarted forgets its restarts.
 NoteRestartable = fun(Supervisor, Times, Children) ->
-    IsSupervisorRestartable = case get(Supervisor) of
-        {SupervisorName, _} -> IsRestartable(SupervisorName);
-        undefined -> true
+    {IsSupervisorRestartable, HasGivenUp} = case get(Supervisor) of
+        {SupervisorName, _} -> {IsRestartable(SupervisorName), get({gave_up, SupervisorName}) =:= true};
+        undefined -> {true, false}
     end,
-    [put({restartable, Child}, true)
-     || {Child, _, _, HasId} <- Children, Times =/= [] orelse (HasId andalso IsSupervisorRestartable)]
+    IsRestarted = fun(HasId) ->
+        Times =/= [] orelse (IsSupervisorRestartable andalso (HasId orelse HasGivenUp))
+    end,
+    [put({restartable, Child}, true) || {Child, _, _, HasId} <- Children, IsRestarted(HasId)]
 end,
 
 Ask = fun(Supervisor) ->
