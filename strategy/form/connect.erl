@@ -3,8 +3,8 @@
 %% Input:   To - the nodes
 %% Uses:    each.erl - CallForEach
 %% Result:  A form.Answer.
-%% Cost:    One connection for each node. It also holds a lock of global until half a second after
-%%          the last attempt, which delays registrations.
+%% Cost:    One connection for each node. It also holds a lock of global until shortly after the
+%%          last attempt, which delays registrations.
 
 %% connect_node/1 also returns true for a hidden connection, such as a probe by another Go node.
 %% Probes close quickly, so retry.
@@ -30,14 +30,20 @@ end,
 %% can't complete the mesh itself. Concurrent requests share the lock.
 Lock = {global, gonode},
 
+%% The lock is kept a little longer, because other nodes may have started later. Until it is free,
+%% the node doesn't know the cluster's names, so the wait is short unless connections are at stake.
+LockTime = case application:get_env(kernel, dist_auto_connect) of
+    {ok, never} -> 500;
+    _ -> 100
+end,
+
 Join = fun() ->
     IsLocked = global:set_lock(Lock, [node()], 3),
     %% The result is taken before the wait, during which a node that has connected may stop.
     Result = Answer([Node || {Node, _} <- Connect(To, 10)]),
     case IsLocked of
         true ->
-            %% Other nodes may have started later.
-            timer:sleep(500),
+            timer:sleep(LockTime),
             global:del_lock(Lock, [node()]);
         false ->
             ok
