@@ -193,6 +193,11 @@ Row = fun({Work, Pid}) ->
     end
 end,
 
+%% The key system is left out, because OTP 23 sometimes reports a value that is too large by 2^64.
+NodeTotals = fun() ->
+    try maps:remove(system, maps:from_list(erlang:memory())) catch error:notsup -> #{} end
+end,
+
 Main = fun() ->
     CountReductions(Wait),
     Ranked = Rank(Order),
@@ -206,7 +211,7 @@ Main = fun() ->
       limit => erlang:system_info(process_limit),
       ports => erlang:system_info(port_count),
       run_queue => statistics(run_queue),
-      memory => try maps:from_list(erlang:memory()) catch error:notsup -> #{} end,
+      memory => NodeTotals(),
       in => In,
       out => Out,
       busiest => lists:sublist(Rows, Lines)}
