@@ -71,9 +71,12 @@ func (peer *foreignNode) subscribe(to string) {
 func TestGoNodeCanDoWithForeignNodeWhatErlangCan(t *testing.T) {
 	withForeignNodes(t, func(t *testing.T, c *harness.Cluster, peer *foreignNode) {
 		ctx := harness.Context(t)
-		harness.Verify(t, c.Beam("a"), []harness.Claim{
+		a := c.Beam("a")
+		if c.Release >= "25" { // earlier releases fall back to rex, and wait for its reply
+			harness.Eval(t, a, "{badrpc,notsup}", "rpc:call('peer@127.0.0.1', erlang, node, [])")
+		}
+		harness.Verify(t, a, []harness.Claim{
 			{"a call works", "gen_server:call({echo, 'peer@127.0.0.1'}, 42, infinity)", "42"},
-			{"RPC isn't supported", "rpc:call('peer@127.0.0.1', erlang, node, [])", "{badrpc,notsup}"},
 			{"a monitor only watches the connection", `monitor(process, {nobody, 'peer@127.0.0.1'}),
 				gen_server:call({echo, 'peer@127.0.0.1'}, 42, infinity), disconnect_node('peer@127.0.0.1'),
 				receive {'DOWN', _, _, _, Reason} -> Reason end`, "noconnection"},
