@@ -78,7 +78,7 @@ type Top struct {
 	Limit     int64
 	Ports     int64 // connections to other nodes
 	RunQueue  int64
-	Memory    map[string]int64 // in bytes, with the keys of erlang:memory/0
+	Memory    map[string]int64 // in bytes, with the keys of erlang:memory/0 except system
 	In, Out   int64            // bytes
 	Busiest   []Process
 	Services  []Calls // services with waiting calls

@@ -37,7 +37,7 @@ type Mailbox struct {
 // activity is a well-known reason for a process to wait.
 type activity struct {
 	functions []string // prefixes of the stack frames that identify it
-	innermost []string // like functions, for those that also run callbacks, and so only count as the innermost frame
+	innermost []string // prefixes that count only in the innermost frame, because these functions also run callbacks
 	does, fix string
 	isCall    bool // the process is calling another process
 	mayIdle   bool // healthy processes may wait here indefinitely
