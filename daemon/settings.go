@@ -24,8 +24,8 @@ import (
 // See strategy.Kind for the supported field types and tags. Unlike in a strategy's options, a duration may be 0s unless
 // its field is tagged min:"1". A field that is not set gets the value of its default tag.
 //
-// A string field receives its default, or a quoted YAML string, exactly as it is written, but "" is an error. Other
-// values, such as unquoted ones, flags and environment variables, lose surrounding white space, quotes and the colon of
+// A string field receives its default, or a quoted YAML string, exactly as it is written. An empty string is an error.
+// Unquoted values, flags, environment variables and the values of etf.Atom fields lose surrounding white space, quotes and the colon of
 // an Elixir atom, so :fast becomes fast.
 //
 // If *T has a Check() error method, it is called to validate the values. Return a *strategy.FieldError to include the

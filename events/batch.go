@@ -30,7 +30,7 @@ type subscriber struct {
 	calls   []*call // calls to reply to once the backlog has been delivered
 
 	// ownBacklog is set if it has subscribed while feed.mayHaveRestarted. It may then be a new process with the pid of an
-	// old subscriber, so the events since its request are also kept apart from those that the old subscriber has missed.
+	// old subscriber. ownBacklog holds only the events since its request, and replaces backlog if the node has restarted.
 	ownBacklog *queue
 }
 
