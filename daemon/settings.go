@@ -25,8 +25,8 @@ import (
 // its field is tagged min:"1". A field that is not set gets the value of its default tag.
 //
 // A string field receives its default, or a quoted YAML string, exactly as it is written. An empty string is an error.
-// Unquoted values, flags, environment variables and the values of etf.Atom fields lose surrounding white space, quotes and the colon of
-// an Elixir atom, so :fast becomes fast.
+// Unquoted values, flags, environment variables and the values of etf.Atom fields lose surrounding white space,
+// quotes and the colon of an Elixir atom, so :fast becomes fast.
 //
 // If *T has a Check() error method, it is called to validate the values. Return a *strategy.FieldError to include the
 // position in the file in the error message. Main panics if a field with a config tag has an unsupported type.
