@@ -5,16 +5,29 @@
 %% global_name_server, again whenever this node rejoins the cluster. So this program does what they
 %% all do: it passes a fun to the registrar, which calls it while it holds the cluster's lock.
 %%
+%% A split releases the lock on the other side. A node there misses a request, or handles it by
+%% deleting the name. So only nodes that lack a name get a request, and the result is read back.
+%%
 %% Input:   Claims - {Name, Pid, Previous} for each name. Previous is undefined, or a process that
 %%                   has exited, but that this node may still list.
-%% Result:  Whether each name was granted, and the nodes of the cluster.
-%% Cost:    Holds global's lock once, for one request to each node for each name.
+%% Result:  Whether each name was granted, and the nodes that now list the same owners as this one.
+%% Cost:    Holds global's lock once, for two calls to each node, and one request for each name that
+%%          it lacks.
 
-Claim = fun({Name, Pid, Previous}, Nodes) ->
+Names = [Name || {Name, _, _} <- Claims],
+
+%% Returns a map from each name to its owner, for each node that responds.
+ReadTables = fun(Nodes) ->
+    Replies = erpc:multicall(Nodes, lists, map, [fun global:whereis_name/1, Names]),
+    [{Node, maps:from_list(lists:zip(Names, Owners))} || {Node, {ok, Owners}} <- lists:zip(Nodes, Replies)]
+end,
+
+Claim = fun({Name, Pid, Previous}, Tables) ->
     case lists:member(global:whereis_name(Name), [undefined, Pid, Previous]) of
         true ->
             Request = {register, Name, Pid, fun global:random_exit_name/3},
-            _ = gen_server:multi_call(Nodes, global_name_server, Request),
+            Lacking = [Node || {Node, Table} <- Tables, maps:get(Name, Table) =/= Pid],
+            _ = gen_server:multi_call(Lacking, global_name_server, Request),
             true;
         false ->
             false
@@ -24,7 +37,11 @@ end,
 %% An exception in the registrar would halt this node.
 ClaimAll = fun(Nodes) ->
     try
-        {ok, #{granted => [Claim(Each, Nodes) || Each <- Claims], nodes => Nodes}}
+        Before = ReadTables(Nodes),
+        Granted = [Claim(Each, Before) || Each <- Claims],
+        After = ReadTables(Nodes),
+        {_, Own} = lists:keyfind(node(), 1, After),
+        {ok, #{granted => Granted, nodes => [Node || {Node, Table} <- After, Table =:= Own]}}
     catch
         Class:Reason -> {Class, Reason}
     end

@@ -41,6 +41,38 @@ func TestGlobalNamesHaveOneOwnerAfterFaults(t *testing.T) {
 	})
 }
 
+func TestGlobalNameReachesNodeThatIsCutOffDuringRegistration(t *testing.T) {
+	needs.Long(t)
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		w := newNameWorld(t, c)
+		a, cut := w.beams[0], w.beams[2]
+		w.atNextLock(a, fmt.Sprintf("erlang:set_cookie('%[1]s', wrong), erlang:disconnect_node('%[1]s')", cut.Name()))
+		w.register()
+		w.requireAgreement()
+		harness.Eval(t, a, "false", "lists:member('%s', nodes())", cut.Name())
+	})
+}
+
+// A split releases the cluster's lock, and a node without the lock deletes a name that it is told to register.
+func TestSplitWhileGlobalNamesAreRestoredDeletesNone(t *testing.T) {
+	needs.Long(t)
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		w := newNameWorld(t, c)
+		a, cut := w.beams[0], w.beams[2]
+		w.atNextLock(a, fmt.Sprintf("erlang:disconnect_node('%s'), persistent_term:put(split, true)", cut.Name()))
+		harness.Eval(t, cut, "ok", `Count = fun(Fewest, _, _) ->
+			Now = min(Fewest, length(global:registered_names())), persistent_term:put(fewest, Now), Now
+		end, sys:install(global_name_server, {Count, infinity})`)
+
+		w.disconnectGo(0)
+		w.connectGo(a.Name())
+		harness.EvalWithin(t, a, "true", "persistent_term:get(split, false)")
+		harness.Eval(t, a, "ok", "global:unregister_name(nobody), ok") // waits for the registrar
+		w.requireAgreement()
+		harness.Eval(t, cut, fmt.Sprint(2*len(w.owners)), "persistent_term:get(fewest)")
+	})
+}
+
 type nameWorld struct {
 	t       *testing.T
 	cluster *harness.Cluster
@@ -115,6 +147,18 @@ func (w *nameWorld) disconnectGo(i int) {
 func (w *nameWorld) split(i int) {
 	w.t.Log("split", i)
 	harness.Eval(w.t, w.beams[i], "ok", "lists:foreach(fun erlang:disconnect_node/1, nodes())")
+}
+
+// atNextLock evaluates expr on b when the cluster's lock is next taken there. The last node in the order of names has been
+// locked by then.
+func (w *nameWorld) atNextLock(b *beam.Node, expr string) {
+	for _, each := range w.beams {
+		harness.Eval(w.t, each, "ok", "global:sync()") // a join takes the lock too
+	}
+	harness.Eval(w.t, b, "ok", `Hook = fun
+		(_, {in, {'$gen_call', _, {set_lock, _}}}, _) -> %s, done;
+		(State, _, _) -> State
+	end, sys:install(global_name_server, {Hook, none})`, expr)
 }
 
 // compete lets a node that has lost the Go node give away a name, and waits until all nodes agree on a living owner.
