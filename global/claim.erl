@@ -16,10 +16,12 @@
 
 Names = [Name || {Name, _, _} <- Claims],
 
-%% Returns a map from each name to its owner, for each node that responds.
+%% Returns a map from each name to its owner, for each node that responds. Reconnecting to a node
+%% could take seconds, so nodes that are down are left out.
 ReadTables = fun(Nodes) ->
-    Replies = erpc:multicall(Nodes, lists, map, [fun global:whereis_name/1, Names]),
-    [{Node, maps:from_list(lists:zip(Names, Owners))} || {Node, {ok, Owners}} <- lists:zip(Nodes, Replies)]
+    Up = [Node || Node <- [node() | nodes()], lists:member(Node, Nodes)],
+    Replies = erpc:multicall(Up, lists, map, [fun global:whereis_name/1, Names]),
+    [{Node, maps:from_list(lists:zip(Names, Owners))} || {Node, {ok, Owners}} <- lists:zip(Up, Replies)]
 end,
 
 Claim = fun({Name, Pid, Previous}, Tables) ->

@@ -11,7 +11,7 @@ import (
 type witnesses map[string]uint64
 
 // isGivenUp reports whether the name has been taken away from pid on purpose: a witness is still connected, but neither
-// it nor its peers list pid. The witness alone isn't enough, because it may have dropped the name by accident. That happens
+// it nor its peers list pid. The witness alone isn't enough, because it may have dropped the name by accident. That can happen
 // if a split releases the cluster's lock while the name is being registered again.
 func (v *view) isGivenUp(i int, pid gen.PID, w witnesses) bool {
 	if v.isLostByDisconnect(i, w) {
