@@ -24,7 +24,7 @@ import (
 // See strategy.Kind for the supported field types and tags. Unlike in a strategy's options, a duration may be 0s unless
 // its field is tagged min:"1". A field that is not set gets the value of its default tag.
 //
-// A string field receives its default, or a quoted YAML string, exactly as it is written. An empty string is an error.
+// A string field receives a default tag or a quoted YAML string unchanged. An empty string is an error.
 // Unquoted values, flags, environment variables and the values of etf.Atom fields lose surrounding white space,
 // quotes and the colon of an Elixir atom, so :fast becomes fast.
 //

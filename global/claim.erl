@@ -5,8 +5,9 @@
 %% global_name_server, again whenever this node rejoins the cluster. So this program does what they
 %% all do: it passes a fun to the registrar, which calls it while it holds the cluster's lock.
 %%
-%% A split releases the lock on the other side. A node there misses a request, or handles it by
-%% deleting the name. So only nodes that lack a name get a request, and the result is read back.
+%% A split releases the lock on the nodes that it cuts off. Such a node either misses a request, or
+%% deletes the name instead of registering it. So this program sends a request only to the nodes
+%% that lack the name, and then checks which nodes have it.
 %%
 %% Input:   Claims - {Name, Pid, Previous} for each name. Previous is undefined, or a process that
 %%                   has exited, but that this node may still list.
@@ -17,7 +18,7 @@
 Names = [Name || {Name, _, _} <- Claims],
 
 %% Returns a map from each name to its owner, for each node that responds. Reconnecting to a node
-%% could take seconds, so nodes that are down are left out.
+%% could take seconds, so disconnected nodes are left out.
 ReadTables = fun(Nodes) ->
     Up = [Node || Node <- [node() | nodes()], lists:member(Node, Nodes)],
     Replies = erpc:multicall(Up, lists, map, [fun global:whereis_name/1, Names]),

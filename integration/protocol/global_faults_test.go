@@ -53,7 +53,7 @@ func TestGlobalNameReachesNodeThatIsCutOffDuringRegistration(t *testing.T) {
 	})
 }
 
-// A split releases the cluster's lock, and a node without the lock deletes a name that it is told to register.
+// A split releases the cluster's lock. If a node is asked to register a name after that, it deletes the name instead.
 func TestSplitWhileGlobalNamesAreRestoredDeletesNone(t *testing.T) {
 	needs.Long(t)
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
@@ -149,8 +149,8 @@ func (w *nameWorld) split(i int) {
 	harness.Eval(w.t, w.beams[i], "ok", "lists:foreach(fun erlang:disconnect_node/1, nodes())")
 }
 
-// atNextLock evaluates expr on b when the cluster's lock is next taken there. The last node in the order of names has been
-// locked by then.
+// atNextLock evaluates expr on b when the cluster's lock is next taken there. By then, the lock is already set on the
+// node whose name sorts last.
 func (w *nameWorld) atNextLock(b *beam.Node, expr string) {
 	for _, each := range w.beams {
 		harness.Eval(w.t, each, "ok", "global:sync()") // a join takes the lock too
