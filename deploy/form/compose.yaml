@@ -21,4 +21,4 @@ services:
     tmpfs: [/tmp]
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
-    command: [run, --name, former@former.internal, --strategy, dns, -O, query=shop, -O, basename=shop, --form]
+    command: [run, --name, former@former.internal, --strategy, dns, -O, query=shop, -O, basename=shop, -O, interval=1s, --form]

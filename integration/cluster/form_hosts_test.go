@@ -24,7 +24,7 @@ import (
 
 const formEPMD = 14370 // the port of epmd on each host
 
-// These flags are for measurements with TestFormPartition.
+// These flags are for measurements with TestFormPartition and TestFormAddsNodeOfNewHost.
 var (
 	formNodes    = flag.Int("form-nodes", 4, "the number of Erlang nodes, at least 4")
 	formTickTime = flag.Int("form-ticktime", 8, "net_ticktime of the Erlang nodes, in seconds; the Go node learns it")
@@ -42,11 +42,11 @@ type formHosts struct {
 	began  time.Time // when the last node had started
 }
 
-// newFormHosts starts the Go node, and then count Erlang nodes on n hosts. If prepare is not nil, it is called first.
-// It may change the network, and may return the Go node's discovery flags.
+// newFormHosts starts the Go node on host n+1, and then count Erlang nodes on n hosts. Host n+2 stays empty. If prepare is
+// not nil, it is called first. It may change the network, and may return the Go node's discovery flags.
 func newFormHosts(t *testing.T, on network, n, count int, prepare func(h *formHosts) string) *formHosts {
 	t.Helper()
-	h := &formHosts{hosts: on.hosts(t, n+1)}
+	h := &formHosts{hosts: on.hosts(t, n+2)}
 	lab, err := beam.Open()
 	require.NoError(t, err)
 	for i := 1; i <= n; i++ {
@@ -269,14 +269,7 @@ func TestFormPartition(t *testing.T) {
 
 		last := h.nodes[len(h.nodes)-1]
 		last.Kill()
-		back := make(chan string, 1)
-		go func() { // exits when the query returns or the node stops
-			ms, err := h.nodes[0].Query(context.Background(), rejoinTimeExpr(last.Name()))
-			if err != nil {
-				ms = err.Error()
-			}
-			back <- ms
-		}()
+		back := h.timeJoin(last.Name())
 		h.nodes[len(h.nodes)-1] = beam.Start(t, last.Options)
 		t.Logf("a restarted node was back after %s ms, counted from its registration", <-back)
 		h.awaitSizes(*formNodes)
@@ -311,15 +304,75 @@ func TestFormPartition(t *testing.T) {
 	})
 }
 
+// A host appears in DNS, and its node registers three seconds later. The test logs how long the node then takes to join, for
+// docs/performance.md.
+func TestFormAddsNodeOfNewHost(t *testing.T) {
+	eachNetworkOf(t, harness.Newest(t), func(t *testing.T, on network) {
+		const newHost, bootTime = 6, 3 * time.Second
+		var server *dnstest.Server
+		var records []string
+		h := newFormHosts(t, on, 4, *formNodes, func(h *formHosts) string {
+			for _, host := range []int{1, 2, 3, 4, newHost} {
+				records = append(records, "shop.test. 0 IN "+map[bool]string{false: "A ", true: "AAAA "}[on.ipv6]+h.address(host))
+			}
+			require.NoError(t, beam.InNamespace(h.name(5), func() error {
+				server = dnstest.Start(t, records[:4]...)
+				return nil
+			}))
+			return "--strategy dns -O query=shop.test. -O server=" + server.Addr()
+		})
+		h.awaitSizes(*formNodes)
+		h.settle()
+		lab, err := beam.Open()
+		require.NoError(t, err)
+		e, err := lab.LaunchEPMDIn(t.Context(), on.release, h.name(newHost), formEPMD)
+		t.Cleanup(e.Kill)
+		require.NoError(t, err)
+
+		server.Set(t, records...)
+		if *formBy != "nodes" {
+			listed := make(chan any)
+			markListed := sync.OnceFunc(func() { close(listed) })
+			server.Handle(func(_, reply *dns.Msg, _ bool) *dns.Msg {
+				markListed()
+				return reply
+			})
+			harness.Receive(t, listed)
+		}
+		time.Sleep(bootTime)
+		options := h.nodes[0].Options
+		options.Name, options.Namespace = "new@"+h.address(newHost), h.name(newHost)
+		joined := h.timeJoin(options.Name)
+		h.nodes = append(h.nodes, beam.Start(t, options))
+		t.Logf("the new node had joined after %s ms, counted from its registration", <-joined)
+		h.awaitSizes(*formNodes + 1)
+		awaitNames(t, h.nodes)
+	})
+}
+
+// timeJoin evaluates rejoinTimeExpr on the first node in the background, and returns a channel for the result.
+func (h *formHosts) timeJoin(name string) <-chan string {
+	first, result := h.nodes[0], make(chan string, 1)
+	go func() { // exits when the query returns or the node stops
+		ms, err := first.Query(context.Background(), rejoinTimeExpr(name))
+		if err != nil {
+			ms = err.Error()
+		}
+		result <- ms
+	}()
+	return result
+}
+
 // rejoinTimeExpr returns an Erlang expression that measures how many milliseconds the named node takes to reconnect after
 // it has registered with epmd again.
 func rejoinTimeExpr(name string) string {
 	alive, host, _ := strings.Cut(name, "@")
-	return fmt.Sprintf(`true = gonode_test:wait(fun() -> {ok, All} = erl_epmd:names(%q), not lists:keymember(%q, 1, All) end),
-		true = gonode_test:wait(fun() -> {ok, All} = erl_epmd:names(%q), lists:keymember(%q, 1, All) end),
+	return fmt.Sprintf(`{ok, Host} = inet:parse_address(%q),
+		true = gonode_test:wait(fun() -> {ok, All} = erl_epmd:names(Host), not lists:keymember(%q, 1, All) end),
+		true = gonode_test:wait(fun() -> {ok, All} = erl_epmd:names(Host), lists:keymember(%q, 1, All) end),
 		Begin = erlang:monotonic_time(millisecond),
 		true = gonode_test:wait(fun() -> lists:member('%s', nodes()) end),
-		erlang:monotonic_time(millisecond) - Begin`, host, alive, host, alive, name)
+		erlang:monotonic_time(millisecond) - Begin`, host, alive, alive, name)
 }
 
 // forgetDowns returns the total number of nodedowns that the nodes have recorded, and clears them.

@@ -51,7 +51,8 @@ type Strategy struct {
 	// from HostsFiles are truncated at their first dot, so that the discovered nodes have short names too.
 	Self string
 
-	// Interval is how often each host is queried. If zero, 5 seconds is used.
+	// Interval is how often each host is queried. If zero, 5 seconds is used. Unless it is longer than that, a host
+	// that has just been listed without nodes, or has just lost its last one, gets up to 50 more queries.
 	Interval time.Duration `config:"interval" default:"5s"`
 
 	// Client queries epmd. If nil, an *epmd.Client for the default port is used.
@@ -66,8 +67,6 @@ type Strategy struct {
 type Client interface {
 	Names(ctx context.Context, host string) ([]epmd.Node, error)
 }
-
-const defaultInterval = 5 * time.Second
 
 // String returns "epmd", the strategy's name for logs.
 func (*Strategy) String() string { return "epmd" }
@@ -152,7 +151,7 @@ func newRunner(s *Strategy) *runner {
 	r := &runner{Strategy: s, files: newHostsFile(s.HostsFiles), fromFile: make(map[*hosts.Host]bool)}
 	r.hosts = hosts.Group{
 		Client:   cmp.Or[Client](s.Client, &epmd.Client{}),
-		Interval: cmp.Or(max(s.Interval, 0), defaultInterval),
+		Interval: cmp.Or(max(s.Interval, 0), hosts.DefaultInterval),
 		Logger:   cmp.Or(s.Logger, slog.New(slog.DiscardHandler)),
 		Answers:  make(chan hosts.Answer),
 	}

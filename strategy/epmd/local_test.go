@@ -46,7 +46,7 @@ func TestNodesAreKeptForGracePeriodAfterEPMDRestart(t *testing.T) {
 		client.set("one", "b")
 		begin := time.Now()
 		r.Until("b@one")
-		require.InDelta(t, hosts.Grace, time.Since(begin), float64(defaultInterval))
+		require.InDelta(t, hosts.Grace, time.Since(begin), float64(hosts.DefaultInterval))
 	})
 }
 

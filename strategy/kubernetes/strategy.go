@@ -18,7 +18,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -94,9 +93,6 @@ type Strategy struct {
 	// is logged.
 	Logger *slog.Logger
 }
-
-// nameInterval is how often each pod's epmd is queried for node names.
-const nameInterval = 5 * time.Second
 
 // DefaultClusterDomain is the default value of Strategy.ClusterDomain.
 const DefaultClusterDomain = "cluster.local"
@@ -221,7 +217,7 @@ func (s *Strategy) Run(ctx context.Context, out chan<- strategy.Set) error {
 	named := hosts.Named{
 		Find:     func(ctx context.Context, out chan<- strategy.Set) error { return s.follow(ctx, m, out) },
 		Client:   &epmd.Client{Port: s.EPMDPort},
-		Interval: nameInterval,
+		Interval: hosts.DefaultInterval,
 	}
 	return named.Run(ctx, out)
 }

@@ -4,8 +4,10 @@ package hosts
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"path"
 	"regexp"
 	"slices"
@@ -28,6 +30,12 @@ const (
 	// Grace is how long missing nodes are kept after their epmd has restarted. This gives them time to register again,
 	// which they attempt every few seconds.
 	Grace = 30 * time.Second
+
+	// DefaultInterval is the usual value of Group.Interval. With a longer one, there are no early queries; see Group.wait.
+	DefaultInterval = 5 * time.Second
+
+	// minEarlyDelay is the shortest delay before an early query.
+	minEarlyDelay = 100 * time.Millisecond
 )
 
 // Host holds the state of one polled host, including the nodes registered with its epmd.
@@ -117,7 +125,8 @@ func (g *Group) poll(ctx context.Context, h *Host) {
 	ticker := time.NewTicker(g.Interval)
 	defer ticker.Stop()
 	known := 0
-	for {
+	emptySince := time.Now() // zero while the host has nodes
+	for ctx.Err() == nil {
 		nodes, err := g.ask(ctx, h.Addresses)
 		if err == nil && len(nodes) < known {
 			// The list is shorter than before. If epmd crashed while sending it, the truncated list would look
@@ -127,17 +136,54 @@ func (g *Group) poll(ctx context.Context, h *Host) {
 		if err == nil {
 			known = len(nodes)
 		}
+		if slices.ContainsFunc(nodes, h.isWanted) {
+			emptySince = time.Time{}
+		} else if err == nil && emptySince.IsZero() {
+			emptySince = time.Now()
+		}
 		select {
 		case g.Answers <- Answer{h, nodes, err}:
 		case <-ctx.Done():
 			return
 		}
+		g.wait(ctx, h, ticker.C, emptySince, err)
+	}
+}
+
+// wait waits for the next tick. err is the error of the last query.
+//
+// An empty host is probably booting, so wait queries it early, at growing intervals, and returns as soon as it has a node.
+// Other results are discarded: epmd starts before its node registers, which would look like an outage.
+func (g *Group) wait(ctx context.Context, h *Host, tick <-chan time.Time, emptySince time.Time, err error) {
+	for {
+		_, isUnresolved := errors.AsType[*net.DNSError](err) // resolvers limit the rate of queries
+		var early <-chan time.Time
+		if !emptySince.IsZero() && !isUnresolved && g.Interval <= DefaultInterval {
+			early = time.After(max(time.Since(emptySince)/10, minEarlyDelay))
+		}
 		select {
-		case <-ticker.C:
+		case <-early:
+		case <-tick:
+			return
 		case <-ctx.Done():
 			return
 		}
+		var nodes []epmd.Node
+		if nodes, err = g.ask(ctx, h.Addresses); slices.ContainsFunc(nodes, h.isWanted) {
+			return
+		}
 	}
+}
+
+// isWanted reports whether n matches h.Basename, and isn't the temporary node of a release command.
+func (h *Host) isWanted(n epmd.Node) bool {
+	return h.matches(n.Name) && !releaseCommand.MatchString(n.Name)
+}
+
+// matches reports whether the part of a node name before the @ matches h.Basename.
+func (h *Host) matches(alive string) bool {
+	matches, _ := path.Match(h.Basename, alive)
+	return matches || h.Basename == ""
 }
 
 // Remove removes the hosts that match the predicate, and stops polling them.
@@ -202,7 +248,7 @@ func (h *Host) update(found []epmd.Node) ([]strategy.Node, error) {
 		if isReleaseCommand(n.Name, found) {
 			continue
 		}
-		if matches, _ := path.Match(h.Basename, n.Name); matches || h.Basename == "" {
+		if h.matches(n.Name) {
 			nodes = append(nodes, strategy.Node{Name: n.Name + "@" + h.Name, Origin: h.Origin, Basis: h.Basis})
 		} else {
 			h.others = append(h.others, n.Name)
