@@ -11,13 +11,14 @@ import (
 	"gonode/internal/inspect/health"
 	"gonode/internal/util/private"
 	"gonode/strategy/engine"
+	"gonode/strategy/form"
 )
 
 // cluster adds the local node's discovery state to the given survey results, and returns them.
 func (s *Server) cluster(found health.Cluster, members Members) health.Cluster {
 	found.Self = members.Node
 	for _, pair := range members.Apart {
-		found.Apart = append(found.Apart, health.Pair(pair))
+		found.Apart = append(found.Apart, stablePair(pair, members.Partitions))
 	}
 	surveyed := make(map[string]bool, len(found.Nodes))
 	for _, n := range found.Nodes {
@@ -41,6 +42,19 @@ func (s *Server) cluster(found health.Cluster, members Members) health.Cluster {
 	}
 	found.NoStrategy = len(members.Members) == 1 && !s.discovers()
 	return found
+}
+
+// stablePair returns pair, unless it is the last attempt to heal a partition. Each attempt is made with other nodes, but an
+// incident's ID depends on them, so a partition is represented by the first nodes of its smallest part and of another one.
+func stablePair(pair form.Pair, partitions []form.Partition) health.Pair {
+	i := slices.IndexFunc(partitions, func(p form.Partition) bool { return p.Tried == pair })
+	if i < 0 {
+		return health.Pair(pair)
+	}
+	parts := slices.Clone(partitions[i].Parts)
+	slices.SortStableFunc(parts, func(a, b []string) int { return cmp.Compare(len(a), len(b)) })
+	smallest, largest := parts[0], parts[len(parts)-1]
+	return health.Pair{Node: smallest[0], Peer: largest[0], Reason: "from " + pair.Node + " to " + pair.Peer + ": " + pair.Reason}
 }
 
 // unreachableNode describes a node that discovery lists, but can't connect to.

@@ -2,12 +2,15 @@ package admin
 
 import (
 	"net/http"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"gonode/internal/inspect/health"
 	"gonode/internal/testkit/freeport"
+	"gonode/strategy/form"
 )
 
 func TestNoInspectLeavesOtherNodesUnchecked(t *testing.T) {
@@ -40,4 +43,35 @@ func TestCrashLoopKeepsItsLabelWhenTheNameChanges(t *testing.T) {
 		{node: "shop@old", kind: health.KindMissing, level: health.Bad},
 		{node: "shop@old", kind: health.KindCrashes, level: health.Bad},
 	}, labels)
+}
+
+// The pair that was tried last changes with each attempt, and differs between Go nodes.
+func TestPartitionKeepsItsIncident(t *testing.T) {
+	s, _ := serve(t, start(t, "go", freeport.Get()), Config{NoInspect: true})
+	for want, parts := range map[string][][]string{
+		"a@h c@h": {{"a@h", "b@h"}, {"c@h", "d@h"}},
+		"d@h a@h": {{"a@h", "b@h", "c@h"}, {"d@h"}},
+		"a@h b@h": {{"b@h", "c@h"}, {"a@h"}, {"d@h"}},
+	} {
+		var journal health.Journal
+		var begun []health.Incident
+		for _, from := range parts[1] {
+			for _, to := range parts[0] {
+				tried := form.Pair{Node: from, Peer: to, Reason: "epmd doesn't answer"}
+				members := Members{Apart: []form.Pair{tried}, Partitions: []form.Partition{{Parts: parts, Tried: tried}}}
+				opened, ended := journal.Track(time.Now(), health.Find(s.cluster(health.Cluster{}, members)))
+				require.Empty(t, ended, want)
+				begun = append(begun, opened...)
+			}
+		}
+		require.Len(t, begun, 1, want)
+		require.Equal(t, want, strings.Join(begun[0].Nodes, " "))
+		require.Equal(t, "From "+parts[1][0]+" to "+parts[0][0]+": epmd doesn't answer.", begun[0].Why)
+	}
+}
+
+func TestSinglePairIsReportedAsItIs(t *testing.T) {
+	pair := form.Pair{Node: "a@h", Peer: "b@h", Reason: "the cookies differ"}
+	other := form.Partition{Parts: [][]string{{"c@h"}, {"d@h"}}, Tried: form.Pair{Node: "d@h", Peer: "c@h"}}
+	require.Equal(t, health.Pair(pair), stablePair(pair, []form.Partition{other}))
 }
