@@ -43,6 +43,7 @@ func (n *Node) connectListed(ctx context.Context, name string) error {
 	if !ok || e.Other == "" { // the node hasn't revealed another name
 		return err
 	}
+	defer n.checkNamesake(err) // by then, the node may be connected under its real name
 	n.checkVirtualAddress(ctx, name, e.Other)
 	if n.engine.Accepts(name, e.Other) { // the engine will retry with that name, at the same address
 		return &engine.OwnNameError{Name: e.Other, Err: err}
@@ -66,6 +67,7 @@ func (n *Node) checkAlias(ctx context.Context, listed, own string) error {
 	other, err := n.identify(ctx, listed)
 	switch {
 	case other == own:
+		n.checkNamesake(err)
 		return unchanged
 	case other != "":
 		return &engine.ReplacedError{Name: other}
@@ -73,6 +75,15 @@ func (n *Node) checkAlias(ctx context.Context, listed, own string) error {
 		return unchanged
 	}
 	return err
+}
+
+// checkNamesake is called with the error of a handshake in which a node has revealed its real name. It warns if a different
+// node is connected under that name.
+func (n *Node) checkNamesake(err error) {
+	dial, isDial := errors.AsType[*ConnectError](err)
+	if e, ok := errors.AsType[*handshake.Error](err); ok && isDial {
+		n.peers.LogNamesake(gen.Atom(e.Other), e.OtherCreation, dial.remote)
+	}
 }
 
 // connectedAt returns the name of the node that is connected at the address of the listed name, or "". An inbound connection

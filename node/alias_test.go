@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -208,4 +211,49 @@ func TestOwnPortUnderGuessedNameIsNotMissing(t *testing.T) {
 	require.Equal(t, engine.KindWanted, next[events.Decision](t, sub).Kind)
 	require.Equal(t, engine.KindRenamed, next[events.Decision](t, sub).Kind)
 	require.Empty(t, a.Discovery().Status())
+}
+
+func TestWarnsIfTwoNodesHaveTheSameName(t *testing.T) {
+	t.Parallel()
+	const own = "web@web.test"
+	for name, c := range map[string]struct {
+		isReplica  bool // the second address leads to another node
+		hasAddress bool // the strategy knows the ports, so the engine dials the real name
+		warnings   int
+	}{
+		"replicas":                    {isReplica: true, warnings: 1},
+		"replicas with known ports":   {isReplica: true, hasAddress: true, warnings: 1},
+		"one node with two addresses": {},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var book addressBook
+			var log syncLog
+			source := make(fakeStrategy)
+			n := book.start(t, "go@ops.test", nil, discovers(source, engine.PruneNever), func(cfg *Config) {
+				cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
+			})
+			listed := strategy.Nodes("test", "web@10.0.0.2", "web@10.0.0.3")
+			book.start(t, own, []string{listed[0].Name, listed[1].Name})
+			if c.isReplica {
+				book.start(t, own, []string{listed[1].Name})
+			}
+			for i := range listed {
+				if c.hasAddress {
+					listed[i].Address, _ = book.resolve(t.Context(), listed[i].Name)
+					listed[i].Basename = "web"
+				}
+			}
+			decisions := []*events.Subscription{
+				n.Events().Subscribe(t.Context(), events.Discovery()), n.Events().Subscribe(t.Context(), events.Discovery()),
+			}
+			source <- strategy.Set{Nodes: listed}
+			for i := range listed {
+				decision(t, decisions[i], engine.KindRenamed, listed[i].Name)
+			}
+			warnings := func() int { return strings.Count(log.String(), "two nodes have the same name") }
+			require.Eventually(t, func() bool { return warnings() >= c.warnings }, time.Minute, time.Millisecond)
+			require.NoError(t, shutdown(n))
+			require.Equal(t, c.warnings, warnings())
+		})
+	}
 }

@@ -43,6 +43,8 @@ type ConnectError struct {
 	Address string // host:port; empty if no address was found
 	Stage   Stage  // the step that failed
 	Err     error
+
+	remote net.Addr // the other end of the connection, which differs from Address if Config.Dial uses a proxy
 }
 
 // Error implements error.
@@ -228,6 +230,7 @@ func (n *Node) dialStages(ctx context.Context, self gen.Atom, e *ConnectError, h
 	}
 
 	e.Stage = StageHandshake
+	e.remote = nc.RemoteAddr()
 	conn, err := n.tls.Client(ctx, nc, e.Node, n.cfg.SetupTime)
 	if err == nil {
 		err = n.tls.Explain(shake(conn))

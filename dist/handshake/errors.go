@@ -83,7 +83,8 @@ type Error struct {
 	Other string // for ErrName: the peer's real name
 	Same  bool   // for ErrName: only the host part differs, and the peer can be dialed as Other
 
-	PeerUsesTLS bool // for ErrTLS: the node that uses TLS is the peer
+	OtherCreation uint32 // for ErrName: the peer's creation
+	PeerUsesTLS   bool   // for ErrTLS: the node that uses TLS is the peer
 }
 
 // Error implements error.

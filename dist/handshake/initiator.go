@@ -127,7 +127,7 @@ func (i *Initiator) readChallenge(s *session) (dist.Hello, uint32) {
 	case err != nil:
 		s.fail(ErrMalformed, err, "")
 	case peer.Name != i.Peer:
-		s.misnamed(i.Peer, peer.Name)
+		s.misnamed(i.Peer, peer)
 	}
 	if err := checkFlags(peer); err != nil {
 		s.fail(ErrFlags, err, flagsHint)

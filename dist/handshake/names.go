@@ -28,10 +28,11 @@ func hasFormOfName(h dist.Hello) bool {
 func isNamePart(s string) bool { return s != "" && !strings.Contains(s, "@") }
 
 // misnamed fails the handshake because the peer's own name differs from the name that was dialed.
-func (s *session) misnamed(dialed, own gen.Atom) {
-	same, hint := compareNames(string(dialed), string(own), s.isLocal())
-	s.fail(ErrName, fmt.Errorf("the node identifies itself as %s", printable(own)), hint)
-	s.err.Other = string(own)
+func (s *session) misnamed(dialed gen.Atom, peer dist.Hello) {
+	same, hint := compareNames(string(dialed), string(peer.Name), s.isLocal())
+	s.fail(ErrName, fmt.Errorf("the node identifies itself as %s", printable(peer.Name)), hint)
+	s.err.Other = string(peer.Name)
+	s.err.OtherCreation = peer.Creation
 	s.err.Same = same
 }
 

@@ -51,6 +51,32 @@ func (ps *Peers) logHandshake(addr net.Addr, peer gen.Atom, err error) {
 	ps.logFailure(slog.LevelWarn, message, f, details...)
 }
 
+// LogNamesake warns if the node that has responded at addr isn't the peer that is connected under its name.
+func (ps *Peers) LogNamesake(name gen.Atom, creation uint32, addr net.Addr) {
+	if ps.isNamesake(name, creation, addr) {
+		ps.logFailure(slog.LevelWarn, "two nodes have the same name", failure{from: string(name), kind: "namesake"},
+			"peer", string(name), "address", addr.String(),
+			"hint", "only one of them can join the cluster: unless one is replacing the other, name each node after its own address")
+	}
+}
+
+// isNamesake implements LogNamesake. It doesn't compare IP addresses, because a node may have several.
+func (ps *Peers) isNamesake(name gen.Atom, creation uint32, addr net.Addr) bool {
+	c := ps.Conn(name)
+	switch {
+	case c == nil, c.IsSelf():
+		return false
+	case creation != c.Hello().Creation:
+		return true
+	case c.Inbound: // the connection doesn't come from the port on which the node listens
+		return false
+	}
+	// Erlang nodes that start in the same second get the same creation.
+	_, port, _ := net.SplitHostPort(addr.String())
+	_, connectedPort, _ := net.SplitHostPort(c.RemoteAddr().String())
+	return port != connectedPort
+}
+
 // logFailure logs f, unless too many failures of its kind have been logged recently. It never waits for the logger.
 func (ps *Peers) logFailure(level slog.Level, message string, f failure, details ...any) {
 	if level, ok := ps.failures.admit(level, f); ok {
@@ -71,7 +97,7 @@ func (ps *Peers) Repeats(name string, mistake error) bool {
 // A failure identifies a cause of failed connections.
 type failure struct {
 	from string // the name of the node or, if that is unknown, its host
-	kind string // the result of the handshake, or "accept"
+	kind string // the result of the handshake, "accept" or "namesake"
 }
 
 const (

@@ -1,7 +1,9 @@
 package peers_test
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -54,4 +56,40 @@ func TestWarningsAboutManyNodesAreSpreadOut(t *testing.T) {
 			time.Sleep(time.Minute)
 		}
 	})
+}
+
+func TestNamesakeDiffersInCreationOrDialedPort(t *testing.T) {
+	for name, c := range map[string]struct {
+		isInbound bool
+		creation  uint32
+		port      int
+		warnings  int
+	}{
+		"the same node":           {creation: 1, port: 9000},
+		"other creation":          {creation: 2, port: 9000, warnings: 1},
+		"other port":              {creation: 1, port: 9001, warnings: 1},
+		"inbound, other creation": {isInbound: true, creation: 2, port: 9000, warnings: 1},
+		"inbound, other port":     {isInbound: true, creation: 1, port: 9001},
+	} {
+		onNetwork(t, func(t *testing.T, w *network) {
+			b := w.start("b@h")
+			a := w.start("a@h", func(cfg *peers.Config) {
+				dial := cfg.Dial
+				cfg.Dial = func(ctx context.Context, name gen.Atom, shake func(net.Conn) error) error {
+					return dial(ctx, name, func(conn net.Conn) error { return shake(addrConn{conn, "10.0.0.2"}) })
+				}
+			})
+			if c.isInbound {
+				b.connect("a@h")
+			} else {
+				a.connect("b@h")
+			}
+			synctest.Wait()
+			for range 3 {
+				a.LogNamesake("b@h", c.creation, &net.TCPAddr{IP: net.IPv4(10, 0, 0, 3), Port: c.port})
+			}
+			synctest.Wait()
+			require.Equal(t, c.warnings, a.logged("level=WARN"), name)
+		})
+	}
 }
