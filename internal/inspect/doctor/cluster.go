@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"fmt"
+	"net"
 	"strconv"
 	"strings"
 	"time"
@@ -103,8 +104,10 @@ func (d *Doctor) explainGap(ctx context.Context, a, b *health.Node, via map[stri
 		}
 		why := "on " + from + ", " + failure.Reason
 		switch failure.Step {
-		case evaluate.StepAddress, evaluate.StepEPMD:
-			return gapFinding(a, b, causeDNS, why, "correct /etc/hosts, the DNS or ERL_EPMD_PORT of "+from)
+		case evaluate.StepAddress:
+			return gapFinding(a, b, causeDNS, why, "correct /etc/hosts or the DNS of "+from)
+		case evaluate.StepEPMD:
+			return gapFinding(a, b, causeDNS, why, fixUnreachableEPMD(from, to))
 		case evaluate.StepPort:
 			return gapFinding(a, b, causePortFiltered, why, "allow connections from the host of "+from+" to that port in the firewall")
 		}
@@ -117,6 +120,17 @@ func (d *Doctor) explainGap(ctx context.Context, a, b *health.Node, via map[stri
 		return f
 	}
 	return gapFinding(a, b, causeMeshHole, network, howToConnect(a, b))
+}
+
+// fixUnreachableEPMD returns the remedy for a node that can't look up the port of another one.
+func fixUnreachableEPMD(from, to string) string {
+	_, host, _ := strings.Cut(to, "@")
+	fix := "check that no firewall or missing route keeps " + from + " from reaching epmd on " + host +
+		", and that both nodes have the same ERL_EPMD_PORT"
+	if net.ParseIP(host) == nil {
+		fix += "; if " + host + " resolves to a wrong address there, correct /etc/hosts or the DNS"
+	}
+	return fix
 }
 
 // findMismatch looks for a difference between two nodes that makes them refuse each other.

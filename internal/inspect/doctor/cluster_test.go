@@ -120,3 +120,11 @@ func TestSeparateTopologiesNeedNoConnection(t *testing.T) {
 		require.Contains(t, found[0].Text, "the nodes of each topology")
 	})
 }
+
+func TestRemedyForUnreachableEPMDBlamesDNSOnlyForHostNames(t *testing.T) {
+	for to, blamesDNS := range map[string]bool{"b@10.0.0.3": false, "b@fd00::3": false, "b@db1.example.org": true} {
+		fix := fixUnreachableEPMD("a@10.0.0.2", to)
+		require.Contains(t, fix, "firewall or missing route", to)
+		require.Equal(t, blamesDNS, strings.Contains(fix, "DNS"), to)
+	}
+}
