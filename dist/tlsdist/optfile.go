@@ -66,6 +66,7 @@ func addOptions(data []byte, client, server options) (options, options, error) {
 			return client, server, err
 		}
 		unsupported = append(unsupported, skipped...)
+		o.addRefusals(string(name), list, text)
 	}
 	if unsupported != nil {
 		return client, server, fmt.Errorf("options not supported: %s: remove them from a copy of the file", strings.Join(unsupported, ", "))
@@ -94,9 +95,6 @@ func (o *options) setAll(role string, list etf.List, text string) (unsupported [
 			key = gen.Atom(etf.FormatLimit(option, 60))
 		}
 		line := lineOf(text, role, string(key))
-		if why := refusal(role, key, value); why != "" {
-			o.refused = append(o.refused, fmt.Sprintf("%s option %s (line %d): %s", role, string(key), line, why))
-		}
 		err := o.set(key, value)
 		switch {
 		case err == errUnsupported:

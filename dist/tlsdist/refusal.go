@@ -1,9 +1,12 @@
 package tlsdist
 
 import (
+	"crypto/tls"
 	"fmt"
 
 	"ergo.services/ergo/gen"
+
+	"gonode/etf"
 )
 
 // misplaced lists, for each role, the options that Erlang rejects because they belong to the other role. Each value is
@@ -16,23 +19,46 @@ var misplaced = map[string]map[gen.Atom]int{
 	"server": {"server_name_indication": 26, "customize_hostname_check": 26},
 }
 
-// refusal returns a warning if Erlang nodes reject the option in the given role, and "" otherwise.
-func refusal(role string, name gen.Atom, value any) string {
-	since, isMisplaced := misplaced[role][name]
-	if !isMisplaced {
-		return ""
+// needsTLS12 lists the options that Erlang rejects if only TLS 1.3 is allowed. Its values are like those of misplaced.
+var needsTLS12 = map[gen.Atom]int{
+	"secure_renegotiate": 0, "client_renegotiation": 0, "reuse_sessions": 0, "reuse_session": 0,
+	"dh": 29, "dhfile": 29,
+}
+
+// addRefusals adds a warning for each option in list that Erlang nodes reject. Call it after setAll, because the result
+// depends on the TLS versions. text is the whole file.
+func (o *options) addRefusals(role string, list etf.List, text string) {
+	for _, option := range list {
+		name, value, _ := pair(option)
+		if why := o.refusal(role, name, value); why != "" {
+			o.refused = append(o.refused, fmt.Sprintf("%s option %s (line %d): %s", role, string(name), lineOf(text, role, string(name)), why))
+		}
 	}
+}
+
+// refusal returns a warning if Erlang nodes reject the option in the given role, and "" otherwise.
+func (o *options) refusal(role string, name gen.Atom, value any) string {
 	if name == "fail_if_no_peer_cert" && value == gen.Atom("false") {
 		return ""
 	}
-	releases := "Erlang nodes"
-	if since > 0 {
-		releases = fmt.Sprintf("Erlang nodes since OTP %d", since)
-	}
+	effect, otherRole := "accept no connections", "client"
 	if role == "client" {
-		return releases + " with this option can't connect to other nodes, and log nothing: it is a server option, so remove it"
+		effect, otherRole = "can't connect to other nodes, and log nothing", "server"
 	}
-	return releases + " with this option accept no connections: it is a client option, so remove it"
+	if since, ok := misplaced[role][name]; ok {
+		return fmt.Sprintf("%s with this option %s: it is a %s option, so remove it", nodesSince(since), effect, otherRole)
+	}
+	if since, ok := needsTLS12[name]; ok && o.oldest == tls.VersionTLS13 {
+		return fmt.Sprintf("%s with this option %s: versions allows only TLS 1.3, so remove it", nodesSince(since), effect)
+	}
+	return ""
+}
+
+func nodesSince(release int) string {
+	if release == 0 {
+		return "Erlang nodes"
+	}
+	return fmt.Sprintf("Erlang nodes since OTP %d", release)
 }
 
 // Refused returns a message for each option in Config.OptFile that Erlang nodes reject, including the effect

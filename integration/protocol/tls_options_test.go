@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -72,6 +73,12 @@ func TestTLSOptionsAreValidatedAsInErlang(t *testing.T) {
 		{"{signature_algs, [{sha256, ecdsa}]}", unsupported},
 		{"{supported_groups, [x25519]}", unsupported},
 	}
+	for _, row := range slices.Clone(rows) {
+		if row.ours == "" && !strings.Contains(row.option, "versions") {
+			row.option += ", {versions, ['tlsv1.3']}"
+			rows = append(rows, row)
+		}
+	}
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		b := c.Beam("a", func(*beam.Options) {})
 		harness.Eval(t, b, "ok", "element(1, application:ensure_all_started(ssl))")
@@ -96,7 +103,9 @@ func TestTLSOptionsAreValidatedAsInErlang(t *testing.T) {
 				}
 				require.NoError(t, err)
 				refused := strings.Join(tls.Refused(), "")
-				refuses := refused != "" && (release >= 26 || !strings.Contains(refused, "since OTP 26"))
+				_, rest, _ := strings.Cut(refused, "since OTP ")
+				since, _ := strconv.Atoi(rest[:min(len(rest), 2)]) // zero if all releases refuse the option
+				refuses := refused != "" && release >= since
 				require.Equal(t, strconv.FormatBool(!refuses), b.Eval(t, fmt.Sprintf(accepts, options[role])), "%s: %s", role, row.option)
 			}
 		}
