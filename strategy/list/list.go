@@ -304,6 +304,9 @@ func check(n strategy.Node) error {
 		return invalid("write each node on a line of its own")
 	}
 	if err := strategy.CheckName(n.Name); err != nil {
+		if !strings.Contains(n.Name, "@") && input.CheckHost(n.Name) == nil {
+			return fmt.Errorf("%w: an address needs its basename, as in shop@10.1.2.4", err)
+		}
 		return err
 	}
 	if n.Address == "" {

@@ -134,6 +134,9 @@ func TestParseErrors(t *testing.T) {
 		says string
 	}{
 		"no @":             {"a@h\nb\nc@h", 2, `invalid node name "b": missing @host`},
+		"bare address":     {"a@h\n10.0.0.2", 2, "an address needs its basename"},
+		"bare host, YAML":  {"- db1.example.org", 1, "an address needs its basename"},
+		"bare IPv6, JSON":  {`["fd00::2"]`, 1, "an address needs its basename"},
 		"port in name":     {"a@db1:9100", 1, "write the address after the name"},
 		"brackets":         {"a@[::1]", 1, "write an IPv6 address without brackets"},
 		"Latin-1 in name":  {"b\xfcro@h", 1, "only letters, digits, _ and -"},

@@ -161,7 +161,8 @@ func (c *converter) topology(t elixirconfig.Topology) bool {
 	}
 	var err error
 	if c.strategy, err = config.FindStrategy(c.Strategies, module.Text); err != nil {
-		return c.leaveOut(oneLine(module.Text), fmt.Sprintf("%s: %v", oneLine(module.Text), err))
+		const remedy = "to replace an add-on, use exec with a command that lists the nodes: docs/strategies.md#cloud-platforms"
+		return c.leaveOut(oneLine(module.Text), fmt.Sprintf("%s: %v (%s)", oneLine(module.Text), err, remedy))
 	}
 	switch {
 	case t.Name == "":
