@@ -1,5 +1,12 @@
 // Package service implements package daemon and the gonode run command; most programs don't need it and should use
 // package daemon instead.
+//
+// The settings come from the table in daemon/config/keys.go, which defines each of them once, for YAML, flags, variables,
+// gonode config show and docs/configuration.md. A cookie in the configuration file is an error, because such files tend to
+// end up in version control.
+//
+// shutdown.go runs the steps in which a program shuts down. Each step has a budget of its own, so a slow drain takes no
+// time from daemon.Options.Stop.
 package service
 
 import (

@@ -1,5 +1,5 @@
-// Package elixir contains gonode's Elixir library. The mix.exs at the root of the repository compiles it as a Mix
-// package, and [Copy] adds parts of it to self-contained modules.
+// Package elixir is the only source of gonode's Elixir library. The mix.exs at the root of the repository compiles it as
+// a Mix package, and [Copy] adds the parts that a service needs to the self-contained modules of gonode client.
 //
 // The modules in lib/gonode use each other's full names only in defmodule and alias, with one alias per line. That way, a
 // copy can be renamed without reformatting it.

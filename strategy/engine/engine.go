@@ -25,6 +25,13 @@
 // It warns after 45 seconds about what a restart could explain: an unreachable node, a failure of a source that has
 // worked, or too few members. Nodes that have closed their connection and are no longer listed cause no warning.
 // A node that a strategy or forming leaves out is logged once, with the reason.
+//
+// # Implementation
+//
+// The rules have no goroutines or I/O. core.go decides which nodes to dial, core_prune.go which to disconnect, and
+// core_source.go which results of a strategy to trust. core_alias.go owns the real names of nodes that are listed by
+// address. The goroutines that drive the rules are in engine.go and run.go. To form a cluster, the engine takes the
+// requests of package form, and has the Erlang nodes evaluate a short program for each.
 package engine
 
 import (

@@ -5,6 +5,9 @@
 // programs that the nodes interpret, each on its own schedule. If Config.Seed is set, all queries go through one member,
 // the gateway, unless that is a Go node or the member isn't a BEAM (route.go).
 //
+// Each query declares when it is due, and each rule of package health declares which queries it needs. The sentence
+// "Checked: ..." is computed from these declarations, so it only names what was really checked.
+//
 // # Copying
 //
 // Copying a term out of its process expands shared subterms, so even a small process can hold a term whose copy exhausts

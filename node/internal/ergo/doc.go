@@ -2,9 +2,9 @@
 // one at a time, so a client that sends nothing would block all others. Actors reach other nodes through the
 // connections of package peers.
 //
-// Programs and their actors never see Ergo's inner node, only the [Runtime] that wraps it (wrap.go). Each method of
-// Ergo's interfaces either works or returns gen.ErrUnsupported; TestErgoMethods in integration/protocol lists
-// them all.
+// Ergo provides the types for pids, references and names, and runs actors and their supervisors. Programs and their
+// actors never see Ergo's inner node, only the [Runtime] that wraps it (wrap.go). Each method of Ergo's interfaces either
+// works or returns gen.ErrUnsupported; TestErgoMethods in integration/protocol lists them all.
 //
 // Ergo's links and monitors can report the exit of a process before its last messages arrive. Package process implements
 // its own links and monitors, which preserve the order. Actors can still use Ergo's, but lose that guarantee. This

@@ -14,6 +14,16 @@
 // The first three steps run in the receive loop of the connection, and never block. A call in the other direction is
 // an [Outbound]: [Table.Call] sends the same two signals, and waits for the reply or the DOWN message (outbound.go).
 //
+// Functions that handle calls run inside [Contain], so that a panic only fails that call. Other user code, such as a
+// strategy, runs in safe.Run.
+//
+// # Restarts without lost calls
+//
+// A caller cannot tell whether a call has run if the connection closes during it. So [Drainer.Drain] finishes accepted
+// calls and refuses new ones with noproc, and [Drainer.Linger] keeps the connections open until no request is in flight.
+// The generated module does its part in internal/elixir/lib/gonode/servers.ex. Built-in processes must answer calls until
+// they exit, because the drain waits for the replies.
+//
 // # State
 //
 // A [Table] only maps pids to Targets. Each of its parts has its own state and lock:

@@ -3,11 +3,13 @@
 //
 // A call arrives at serviceTarget.Call (process.go), and waits in the schedule (schedule.go) for a worker. The worker
 // decodes the request (service.go, or dispatch.go for a service with several functions), passes it to Config.Invoke,
-// and replies. drain.go decides which calls and messages a shutdown waits for.
+// and replies. drain.go decides which calls and messages a shutdown waits for. A cast from a goroutine that the drain
+// doesn't know may come from unfinished work, or from a timer that never stops, so the drain limits how long it follows
+// such casts.
 //
-// A function that returns a stream (download.go) or takes one (upload.go) gets its own process (stream.go). The state
-// machine of a stream is in streamcore.go, downloadcore.go and uploadcore.go. budget.go enforces the limits that all
-// streams share.
+// A function that returns a stream (download.go) or takes one (upload.go) gets its own process (stream.go), which the
+// call's goroutine owns from start to finish. The state machine of a stream is in streamcore.go, downloadcore.go and
+// uploadcore.go. budget.go enforces the limits that all streams share.
 package serve
 
 import (
