@@ -258,13 +258,65 @@ func (n *Node) Addr() net.Addr { return n.listener.Addr() }
 func (n *Node) Events() *events.Hub { return &n.hub }
 
 // Runtime returns this node as an Ergo node, on which a program can start actors and applications. Actors get the same
-// value from their Node method. Its Stop method calls [Node.Shutdown]; when called from an actor, a service, an exported
-// function or a hook, Stop returns without waiting. Methods that Erlang's protocol cannot support return
-// gen.ErrUnsupported; docs/ergo.md lists them.
+// value from their Node method. docs/ergo.md has an example.
 //
-// An actor that panics is terminated. An actor that calls runtime.Goexit, as t.FailNow does, is not: it stays
-// alive but handles no further messages. An actor's debug messages are only logged after Log().SetLevel. If an
-// actor's mailbox is full, callers on other nodes receive {error, overloaded}.
+// Within one node, supervisors, pools, events, cron and meta processes work as in Ergo, but CertManager always returns
+// nil. An actor's debug messages are only logged after Log().SetLevel. If an actor's mailbox is full, callers on other
+// nodes receive {error, overloaded}. If the mailboxes of all workers of a pool are full, a call times out.
+//
+// Ergo's observer needs Ergo's system application. The node doesn't load that application, because it sends usage data
+// to Ergo's authors unless you set its disable_metrics variable.
+//
+// # Node events
+//
+// Get the registrar from Network().Registrar(), and monitor its Event. HandleEvent then receives an [events.NodeUp] or
+// [events.NodeDown] for each change. The registrar's Nodes method lists the nodes that are already up.
+//
+// # How actors end
+//
+// The runtime's Stop method calls [Node.Shutdown]. When called from an actor, a service, an exported function or a hook,
+// Stop returns without waiting. A shutdown waits for the Terminate method of each actor before it closes the connections,
+// so Terminate can save state and send messages to connected nodes. daemon.Options.Stop runs earlier: if Terminate needs
+// a database pool, that function must call Shutdown before it closes the pool.
+//
+// GenServer.stop and :sys.get_state wait for an actor's earlier messages, unless its mailbox is full. They don't wait for
+// the workers of a pool. If a worker exits with a reason other than normal or shutdown, its unanswered calls fail with
+// that reason.
+//
+// An actor that panics is terminated. An actor that calls runtime.Goexit, as t.FailNow does, is not: it stays alive but
+// handles no further messages.
+//
+// Exit reasons from other nodes are terms, wrapped in an *[ExitReason]. Only gen.ErrNoConnection, gen.ErrProcessUnknown,
+// gen.TerminateReasonNormal and gen.TerminateReasonShutdown arrive as Ergo's own errors.
+//
+// # Support between nodes
+//
+// These methods work:
+//
+//   - Process.SendPID, Process.SendProcessID, Process.SendAlias, Process.SendExit, Process.CallPID, Process.CallProcessID
+//     and their variants. To send to an alias, the sender must have received it in a message. Priority and compression
+//     are ignored. A message that exceeds the receiver's MaxFrame is dropped or closes the connection, and the sender gets
+//     no error.
+//   - Process.SendImportant, but it doesn't detect a missing alias or a message that is too large.
+//   - Process.SendResponseError, but the caller receives the reply {error, Reason}.
+//   - Process.LinkPID, Process.MonitorPID, and their counterparts for names and nodes. A missing target causes an exit or
+//     down message instead of an error. These messages can overtake earlier ones; [Node.Link] and [Node.Monitor] keep the
+//     order.
+//   - Network.Nodes, Network.Node, Network.GetNode, RemoteNode.Disconnect and RemoteNode.Info, but Info lacks the peer's
+//     uptime, version and size limit.
+//
+// These methods return gen.ErrUnsupported:
+//
+//   - Remote spawning and applications: Process.RemoteSpawn*, RemoteNode.Spawn*, RemoteNode.Application*, Network.Enable*
+//     and Network.Disable*.
+//   - Remote aliases and events: Process.CallAlias, Node.CallAlias, Process.LinkAlias, Process.MonitorAlias,
+//     Process.LinkEvent and Process.MonitorEvent.
+//   - Ergo's network settings: Network.*Route, Network.SetCookie, Network.Acceptors and Node.NetworkSt*.
+//
+// These methods log a warning, and have no effect:
+//
+//   - Network.SetMaxMessageSize, Network.SetNetworkFlags, Network.RegisterProto and Network.RegisterHandshake.
+//   - RemoteNode.Uptime and RemoteNode.Version.
 func (n *Node) Runtime() gen.Node { return n.ergo }
 
 // Logger returns the node's logger, which the program can use for its own messages. In programs that use
