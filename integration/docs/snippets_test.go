@@ -95,7 +95,7 @@ func TestGoSnippetsCompile(t *testing.T) {
 	t.Parallel()
 	files := token.NewFileSet()
 	imports := importer.ForCompiler(files, "gc", exportData(t))
-	for _, page := range pages(t) {
+	for _, page := range append(pages(t), "etf/conversions.md") {
 		for _, s := range manual.Snippets(harness.ReadFile(t, page)) {
 			if s.Language != "go" || page == "docs/testing.md" || page == "docs/ergo.md" || page == "docs/erlang.md" {
 				continue
