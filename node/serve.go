@@ -21,15 +21,38 @@ import (
 //	{:ok, png} = GenServer.call({:thumbnails, :"go@10.0.0.5"}, %{id: 7, width: 200})
 //
 // The reply is {:ok, value} or {:error, reason}, where reason is the text of the error, or the Reason of an *etf.Error.
-// If handle calls another process, gets no reply and returns that error, the reason is a tuple of a term and a message,
-// as in {:noproc, "reserve: call stock: noproc"}. A request that cannot be decoded into Req also results in an error
-// reply. Map keys that match no struct field are ignored unless they look like a typo; see [DisallowUnknownFields].
+// A request that cannot be decoded into Req also results in an error reply. Map keys that match no struct field are
+// ignored unless they look like a typo; see [DisallowUnknownFields].
 //
 // Calls run concurrently; see [Workers] and [Queue]. A call does not start until earlier casts and messages from the
 // same sender have been handled. With Workers(1), calls and messages are handled one at a time in order of arrival, as
-// in a GenServer, so handle can keep state without locking. If a node stops reading its replies, its requests may be
-// overtaken by requests from other nodes. A forwarded call counts as a request of the node that has forwarded it, so large
-// replies to a caller that doesn't read also delay that node's calls.
+// in a GenServer, so handle can keep state without locking.
+//
+// The context is canceled when the caller times out, exits or disconnects. [Caller] returns the caller's pid. Any node
+// may call the service unless Config.Permissions mentions it.
+//
+// Serve returns an error if the name is already in use, or if a type used by handle or [OnMessage] contains something
+// that cannot be converted to a term, such as a channel.
+//
+// # Panics and stopping
+//
+// If handle panics or calls runtime.Goexit, as t.FailNow does, the reason and stack trace are logged, and the caller
+// exits with them as if a GenServer had crashed. Other calls are not affected. As in any Go program, a panic in a
+// goroutine that handle has started crashes the whole program, unless that goroutine recovers.
+//
+// The service is a process, so it can be monitored and linked to. It keeps running when a linked process exits. If
+// another process stops it, for example with GenServer.stop, the reason is logged and the service is restarted with a
+// new pid. GenServer.stop cancels earlier calls and waits for earlier casts and messages, but goes ahead once one function
+// has kept it waiting for a second.
+//
+// # Special cases
+//
+// If handle calls another process, gets no reply and returns that error, the reason is a tuple of a term and a message,
+// as in {:noproc, "reserve: call stock: noproc"}.
+//
+// If a node stops reading its replies, its requests may be overtaken by requests from other nodes. A forwarded call
+// counts as a request of the node that has forwarded it, so large replies to a caller that doesn't read also delay that
+// node's calls.
 //
 // While a function handles a cast or a message, it can call its own service if it passes on its context. The call then
 // doesn't wait for other messages. If the function has first sent a message to the service, the call fails with
@@ -37,21 +60,8 @@ import (
 // but waits instead of failing. With a fresh context, that goroutine's call waits for the node's own earlier casts and
 // messages as usual.
 //
-// The context is canceled when the caller times out, exits or disconnects. [Caller] returns the caller's pid. If
-// handle panics or calls runtime.Goexit, as t.FailNow does, the reason and stack trace are logged, and the caller
-// exits with them as if a GenServer had crashed. Other calls are not affected. As in any Go program, a panic in a
-// goroutine that handle has started crashes the whole program, unless that goroutine recovers.
-//
-// The service is a process, so it can be monitored and linked to. It keeps running when a linked process exits. If
-// another process stops it, for example with GenServer.stop, the reason is logged and the service is restarted with a
-// new pid. GenServer.stop cancels earlier calls and waits for earlier casts and messages, but goes ahead once one function
-// has kept it waiting for a second. sys:get_state/1 waits for the earlier casts and messages of its caller. Any node may
-// call the service unless Config.Permissions mentions it.
-//
-// rpc:server_call/4 and rpc:multi_server_call/3 hang unless the service sends {Wrapper, Node, Reply} itself.
-//
-// Serve returns an error if the name is already in use, or if a type used by handle or [OnMessage] contains something
-// that cannot be converted to a term, such as a channel.
+// sys:get_state/1 waits for the earlier casts and messages of its caller. rpc:server_call/4 and rpc:multi_server_call/3
+// hang unless the service sends {Wrapper, Node, Reply} itself.
 func Serve[Req, Resp any](n *Node, name string, handle func(context.Context, Req) (Resp, error), opts ...ServeOption) error {
 	return serve.Func(n.services, name, handle, serveOptions(opts))
 }
