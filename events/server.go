@@ -18,17 +18,10 @@ import (
 // NewServer returns a factory for the process through which Erlang, Elixir and Go processes subscribe to the
 // events of hub. By default, every node runs one; see node.Config.EventNames.
 //
-// docs/reference.md lists its requests and options, and docs/events.md describes the order of events and what happens
-// when a subscriber's node disconnects.
-//
 // The server starts one relay process on each Erlang node that has subscribers. The relay exits when the last of these
-// subscriptions ends, when this node has restarted, or after 20 minutes without a connection. Until it has started, an
-// event that is in transit when the connection breaks can be lost. Subscriptions on a visitor node (see [Visitors]) or on
-// a C or Java node end with its connection.
+// subscriptions ends, when this node has restarted, or after 20 minutes without a connection.
 //
-// If somebody kills the relay, it is replaced, and events can repeat. Nodes that run Go, C or Java have no relay, so they can
-// lose an event that is in transit. A subscriber must wait while its own node has no name, as in mix test, because
-// monitoring the server would raise an error.
+// docs/reference.md lists the server's requests and options, and docs/events.md describes what subscribers can rely on.
 func NewServer(hub *Hub) gen.ProcessFactory {
 	return func() gen.ProcessBehavior { return &server{hub: hub} }
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -89,15 +90,26 @@ func locate(context.Context, struct{ IP string }) (string, error)
 func queryRegistry(context.Context) ([]string, error)
 `
 
-// TestGoSnippetsCompile checks all Go code in the documentation. It skips the pages that quote an example, which
-// TestStepsInTestingDocWork, TestErgoDocSnippetsMatchExample and TestErlangDocWorks cover.
+// quotingPages lists the pages whose Go code is quoted from an example. TestGettingStartedQuotesExample,
+// TestStepsInTestingDocWork, TestErgoDocSnippetsMatchExample and TestErlangDocWorks cover them.
+var quotingPages = []string{"docs/getting-started.md", "docs/testing.md", "docs/ergo.md", "docs/erlang.md"}
+
+func TestGettingStartedQuotesExample(t *testing.T) {
+	blocks := manual.Blocks(harness.ReadFile(t, "docs/getting-started.md"), "go")
+	require.NotEmpty(t, blocks)
+	for _, block := range blocks {
+		require.Contains(t, harness.ReadFile(t, "examples/hello/main.go"), block)
+	}
+}
+
+// TestGoSnippetsCompile checks all Go code in the documentation, except in quotingPages.
 func TestGoSnippetsCompile(t *testing.T) {
 	t.Parallel()
 	files := token.NewFileSet()
 	imports := importer.ForCompiler(files, "gc", exportData(t))
 	for _, page := range append(pages(t), "etf/conversions.md") {
 		for _, s := range manual.Snippets(harness.ReadFile(t, page)) {
-			if s.Language != "go" || page == "docs/testing.md" || page == "docs/ergo.md" || page == "docs/erlang.md" {
+			if s.Language != "go" || slices.Contains(quotingPages, page) {
 				continue
 			}
 			source := s.Text
