@@ -14,6 +14,8 @@
 //
 //	daemon.Main(daemon.Options{Strategies: []strategy.Kind{kubernetes.Kind()}})
 //
+// A program that only imports this package or package node doesn't compile client-go, pgx or OpenTelemetry.
+//
 // Run the program with --help to list its flags and its "config check" and "config show" subcommands. Log with
 // n.Logger(), which uses the configured level and format. See docs/deployment.md for how to deploy the program.
 package daemon

@@ -29,6 +29,8 @@ func (e *StepError) Unwrap() error { return e.Err }
 // returns nil unless err wraps an *Error whose reason is a changeset. Placeholders such as %{count} are replaced with
 // their values. Fields of associations and embedded schemas are named by their path, such as "address.zip" or
 // "variants[0].sku".
+//
+// The text of such an error lists the messages too, as in "invalid changeset: name can't be blank".
 func FieldErrors(err error) map[string][]string {
 	e, ok := errors.AsType[*Error](err)
 	if !ok || e == nil || !isChangeset(e.Reason) {

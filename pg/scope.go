@@ -225,6 +225,24 @@ func (s *Scope) Groups() []any {
 // Watch returns an iterator that yields the current members of a group, and then the new list of members
 // after each change. It stops when ctx is done or the scope is closed. Changes that occur while the loop body
 // is running are coalesced into one.
+//
+// If each node joins the group web when its application has started, this function reports the nodes that are ready:
+//
+//	func watchReady(ctx context.Context, n *node.Node, report func(ready []etf.Atom)) error {
+//		groups, err := pg.Open(n, "pg")
+//		if err != nil {
+//			return err
+//		}
+//		defer groups.Close()
+//		for members := range groups.Watch(ctx, etf.Atom("web")) {
+//			var ready []etf.Atom
+//			for _, pid := range members {
+//				ready = append(ready, pid.Node)
+//			}
+//			report(ready)
+//		}
+//		return ctx.Err()
+//	}
 func (s *Scope) Watch(ctx context.Context, group any) iter.Seq[[]gen.PID] {
 	return func(yield func([]gen.PID) bool) {
 		key := etf.KeyOf(group)

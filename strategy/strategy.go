@@ -19,6 +19,12 @@
 //	}
 //
 // A strategy only reports nodes. Package strategy/engine connects to them and handles retries.
+//
+// # Contributing a strategy
+//
+// To add a strategy to gonode itself, create a subpackage with a type that implements [Strategy]. To make it available in
+// configuration files, add a Kinds function that describes its name and options (see [Kind]), and an example.yaml file
+// with all options. Then add a line to kinds in daemon/config/topology.go, and run go test ./daemon/config -update.
 package strategy
 
 import (

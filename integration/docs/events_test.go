@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -12,7 +13,6 @@ import (
 
 	"gonode/etf"
 	"gonode/integration/harness"
-	"gonode/integration/manual"
 	"gonode/integration/needs"
 	"gonode/node"
 	"gonode/pg"
@@ -34,12 +34,14 @@ func watchReady(ctx context.Context, n *node.Node, report func(ready []etf.Atom)
 	return ctx.Err()
 }
 
-// The test checks that watchReady, which docs/events.md quotes, reports a node only while the node's application is running.
+// The test checks that watchReady, which the comment of pg.Scope.Watch quotes, reports a node only while the node's
+// application is running.
 func TestWatchReadyExampleReportsRunningApplications(t *testing.T) {
 	needs.Docs(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
-		_, section, _ := strings.Cut(harness.ReadFile(t, "docs/events.md"), "\n## Nodes that are ready\n")
-		require.Contains(t, harness.ReadFile(t, "integration/docs/events_test.go"), manual.Blocks(section, "go")[0])
+		quoted := regexp.MustCompile(`(?s)//\tfunc watchReady.*?\n//\t}\n`).FindString(harness.ReadFile(t, "pg/scope.go"))
+		require.NotEmpty(t, quoted)
+		require.Contains(t, harness.ReadFile(t, "integration/docs/events_test.go"), strings.ReplaceAll(quoted, "//\t", ""))
 
 		n, shop := c.GoNode("go"), c.Beam("shop")
 		harness.Connect(t, n, shop)

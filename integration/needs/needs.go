@@ -2,7 +2,9 @@
 // variable lists that requirement. If it is listed, the test runs, and fails if something is missing.
 //
 // The list is separated by spaces. It contains Erlang/OTP releases, such as otp25, and the lowercase names of the
-// functions below. With "all", nothing is skipped. elixir29 is like elixir, but selects the Elixir version for OTP 29.
+// functions below. With "all", nothing is skipped. Tests that are unlikely to depend on the release use only the newest
+// one in the list. Tests that run Elixir use OTP 27. elixir29 is like elixir, but selects the Elixir version for OTP 29,
+// which integration/otp.sh must have installed.
 //
 //	GONODE_TEST="otp25 hosts" go test -run Gossip ./integration/cluster
 package needs

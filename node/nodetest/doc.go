@@ -10,6 +10,9 @@
 //		peer.Call("greeter", `""`).Returns(`{:error, "who?"}`)
 //	}
 //
+// A Go string is parsed as an Elixir term, so an Elixir string needs its own quotes. The [Peer] can also stream, upload,
+// cast and monitor. [CheckModule] fails a test if the service's Elixir module is out of date.
+//
 // Nodes write to the test's log and shut down when the test finishes. Tests can run in parallel.
 //
 // # Faults

@@ -14,6 +14,9 @@
 // The first three steps run in the receive loop of the connection, and never block. A call in the other direction is
 // an [Outbound]: [Table.Call] sends the same two signals, and waits for the reply or the DOWN message (outbound.go).
 //
+// The receive loop doesn't wait for processes. It handles monitors, links and spawn requests itself, because Erlang nodes
+// may hang until they get a response; see package dist.
+//
 // Functions that handle calls run inside [Contain], so that a panic only fails that call. Other user code, such as a
 // strategy, runs in safe.Run.
 //
