@@ -487,20 +487,22 @@ func TestEachErgoMethodIsListedOnce(t *testing.T) {
 	require.ElementsMatch(t, ergoMethods(), rows)
 }
 
-// TestErgoDocListsEveryUnsupportedMethod checks that the table in docs/ergo.md is accurate, and that it lists every
-// unsupported method.
+// TestErgoDocListsEveryUnsupportedMethod checks that the lists in the comment of Node.Runtime are accurate, and that they
+// contain every unsupported method.
 func TestErgoDocListsEveryUnsupportedMethod(t *testing.T) {
+	_, section, _ := strings.Cut(harness.ReadFile(t, "node/node.go"), "// # Support between nodes\n")
+	section, _, _ = strings.Cut(section, "\nfunc ")
+	methodPattern := regexp.MustCompile(` ([A-Z]\w+\.[A-Z*][\w*]*)`) // skips links, such as [Node.Link]
 	documented := map[string]bool{}
-	tableRow, methodPattern := regexp.MustCompile(`(?m)^\| (.*) \| (.*) \|$`), regexp.MustCompile("`([A-Z]\\w+\\.[\\w*]+)`")
-	for _, row := range tableRow.FindAllStringSubmatch(harness.ReadFile(t, "docs/ergo.md"), -1) {
-		for _, pattern := range methodPattern.FindAllStringSubmatch(row[1], -1) {
+	for _, list := range strings.Split(section, "// These methods ")[1:] {
+		for _, pattern := range methodPattern.FindAllStringSubmatch(list, -1) {
 			methods := slices.DeleteFunc(ergoMethods(), func(method string) bool {
 				matches, _ := path.Match(pattern[1], method)
 				return !matches
 			})
 			require.NotEmpty(t, methods, pattern[1])
 			for _, method := range methods {
-				require.True(t, strings.HasPrefix(row[2], supportOf(method)), "%s: %s", method, row[2])
+				require.True(t, strings.HasPrefix(list, supportOf(method)), "%s is among the methods that %s", method, list)
 				documented[method] = true
 			}
 		}
@@ -510,12 +512,12 @@ func TestErgoDocListsEveryUnsupportedMethod(t *testing.T) {
 	}
 }
 
-// The levels of support, as worded in docs/ergo.md.
+// The levels of support, as worded in the comment of Node.Runtime.
 const (
 	local       = "Local"
-	works       = "Works"
-	unsupported = "Returns `gen.ErrUnsupported`"
-	warns       = "Logs a warning"
+	works       = "work"
+	unsupported = "return gen.ErrUnsupported"
+	warns       = "log a warning"
 )
 
 func supportOf(method string) string {
