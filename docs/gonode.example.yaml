@@ -5,7 +5,9 @@
 
 name: gonode@127.0.0.1           # name of the node; a host with a dot or an IP address makes it a long name, as with erl -name
 hidden: false                    # run a hidden node, which other nodes don't list in nodes(); the default if a topology has form
-listen: 127.0.0.1:0              # address to listen on, or host:first-last for a free port in a range
+listen: 127.0.0.1:0              # address to listen on, or host:first-last for a free port in a range. By default, the node
+                                 # listens on all interfaces, unless the host in its name is an IP address or resolves only to
+                                 # loopback
 cookie_file: ~/.erlang.cookie    # file that contains the cookie
 
 # TLS between nodes. If the PEM files change, new connections use them within a minute. TLS is off without this section.
@@ -33,8 +35,9 @@ drain_time: 25s                  # time in which calls and streams may finish af
 stream_drain_time: 5s            # a shorter time for streams, if they never end by themselves
 stop_time: 10s                   # minimum time that a program's Options.Stop gets after the drain
 event_names: [Elixir.Cluster.Events, cluster_events] # registered names of the event server; [] turns the server off
-permissions: [{nodes: ["ops@*"], functions: ["math:*"]}] # patterns that define which nodes may call which exported functions; []
-                                 # allows none. A service is open to all nodes unless a pattern names it, such as prices:set
+permissions: [{nodes: ["ops@*"], functions: ["math:*"]}] # patterns that define which nodes may call which functions. A service
+                                 # stays open to all nodes unless a pattern names it, such as prices:set. Exported functions need
+                                 # a matching pattern, so [] denies all of them
 prune: never                     # [live] when to disconnect a node that no strategy finds any more: never, log-only, now, "after
                                  # 30s"
 min_members: 0                   # [live] number of other visible nodes that must be connected before the node is ready; pruning

@@ -101,8 +101,8 @@ func (c *Config) options() []option {
 	n := &c.Node
 	permissions := key(&n.Permissions, nil, `config:"permissions" default:"(every node may call all functions)"
 		example:"[{nodes: [\"ops@*\"], functions: [\"math:*\"]}]"
-		help:"patterns that define which nodes may call which exported functions; [] allows none. A service is open to
-			all nodes unless a pattern names it, such as prices:set"`)
+		help:"patterns that define which nodes may call which functions. A service stays open to all nodes unless a
+			pattern names it, such as prices:set. Exported functions need a matching pattern, so [] denies all of them"`)
 	permissions.items = func(item any) []option {
 		p := item.(*node.Permission)
 		return []option{
@@ -117,8 +117,9 @@ func (c *Config) options() []option {
 		key(&n.Hidden, nil, `config:"hidden" default:"false" flag:"hidden"
 			help:"run a hidden node, which other nodes don't list in nodes(); the default if a topology has form"`),
 		key(&n.Listen, into(input.Checked(input.Address, node.CheckListen)), `config:"listen" example:"127.0.0.1:0"
-			default:"(a free port, on the address in the node name)" flag:"listen" type:"host:port"
-			help:"address to listen on, or host:first-last for a free port in a range"`),
+			default:"(a free port, on all interfaces for a host name)" flag:"listen" type:"host:port"
+			help:"address to listen on, or host:first-last for a free port in a range. By default, the node listens on all
+			interfaces, unless the host in its name is an IP address or resolves only to loopback"`),
 		key(&c.CookieFile, nil, `config:"cookie_file" path:"true" default:"~/.erlang.cookie" flag:"cookie-file"
 			help:"file that contains the cookie"`),
 		group("tls", "TLS between nodes. If the PEM files change, new connections use them within a minute. "+
