@@ -70,7 +70,7 @@ func TestRebar3Example(t *testing.T) {
 }
 
 // TestReleaseUpgrade upgrades a running release from an earlier copy of gonode_child.erl, and then once more with the
-// instructions that docs/erlang.md suggests.
+// instructions that the header of gonode_child.erl suggests.
 func TestReleaseUpgrade(t *testing.T) {
 	needs.Rebar(t)
 	t.Parallel()

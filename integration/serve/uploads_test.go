@@ -89,6 +89,7 @@ func TestGeneratedClientUploads(t *testing.T) {
 		full := c.GoNode("full", func(cfg *node.Config) { cfg.MaxStreams = 1 })
 		require.NoError(t, node.ServeMethods(full, "files", methods))
 		page := harness.ReadFile(t, "integration/serve/testdata/controller.exs") +
+			harness.ReadFile(t, "examples/files/file_controller.ex") +
 			strings.Join(manual.Blocks(harness.ReadFile(t, "docs/streams.md"), "elixir"), "\n")
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "examples.exs"), []byte(page), 0o600))
 		runExUnit(c, writeClient(t, c, "files@files@127.0.0.1", "Shop.Files"), "testdata/uploads_test.exs "+dir)

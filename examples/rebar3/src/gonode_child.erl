@@ -1,18 +1,39 @@
 %% Runs a Go program under a supervisor. Copy this file into your application; it needs OTP 25
-%% or later. docs/erlang.md in the gonode repository has the other steps.
+%% or later, and a release needs exactly one copy. docs/erlang.md in the gonode repository has the
+%% other steps.
 %%
 %%     Children = [gonode_child:child_spec(shop, stock), ...]
 %%     gen_server:call({stock, gonode_child:node_name(stock)}, {add, "tea", 5})
 %%
 %% The program must call daemon.Main. It is a port, which carries its log and its exit status, and
-%% a hidden node, which the Go package daemon/internal/parent connects to this one.
+%% a hidden node, which the Go package daemon/internal/parent connects to this one. The program uses
+%% this node's epmd module and TLS options, and child_spec/3 can give it arguments and variables.
 %%
-%% The program is ready when Options.Start has returned and Options.Ready reports no error. If it
-%% exits three times before that, the start fails with Go's error. Afterwards, this process restarts
-%% it at most once a second, which doesn't count toward the restart limit of the supervisor.
+%% The supervisor starts its next child when Options.Start has returned and Options.Ready reports no
+%% error. If the program exits three times before that, the start fails with Go's error. Afterwards,
+%% this process restarts a program that crashes or freezes, at most once a second, which doesn't
+%% count toward the restart limit of the supervisor. Calls exit with nodedown or noproc until the
+%% program is back.
 %%
-%% The program ignores SIGTERM, so it still serves the children that stop before it. It shuts down
-%% if the BEAM is killed. This module has been tested only on Linux.
+%% When the supervisor stops the program, running calls finish first. The program ignores SIGTERM,
+%% so it still serves the children that stop before it. It shuts down if the BEAM is killed.
+%%
+%% After a hot upgrade or r3:compile(), the old program keeps running. To switch to the new one,
+%% make these calls. An .appup file can make them with two apply instructions.
+%%
+%%     supervisor:terminate_child(shop_sup, stock),
+%%     supervisor:restart_child(shop_sup, stock)
+%%
+%% This module names a node that has no name, so rebar3 shell and rebar3 ct need --sname shop only
+%% if other nodes must connect, or if Mnesia starts before your application.
+%%
+%% The program's log goes to logger, which hides the level info unless you call
+%% logger:set_module_level(gonode_child, info).
+%%
+%% Without this module, an ordinary open_port works too, and the program exits with the BEAM. You
+%% then pass the name and the cookie yourself.
+%%
+%% This module has been tested only on Linux.
 -module(gonode_child).
 -behaviour(gen_server).
 

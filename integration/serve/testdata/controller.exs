@@ -1,5 +1,5 @@
-# The functions of Plug.Conn that the controller in docs/streams.md uses. As in Plug, only the
-# returned conn knows how much of the body has been read.
+# The functions of Plug.Conn that examples/files/file_controller.ex uses. As in Plug, only
+# the returned conn knows how much of the body has been read.
 defmodule ShopWeb do
   defmacro __using__(:controller), do: quote(do: import(ShopWeb))
 

@@ -1,6 +1,6 @@
 # uploads_test.go runs this file, with the service files on files@127.0.0.1 and full@127.0.0.1, and
 # its module. The argument is the directory that the service serves. It contains examples.exs, which
-# has the Elixir examples from the manual.
+# has the Elixir examples from the manual, and the controller from examples/files.
 #
 # The tests run in order, because the last one disconnects the node.
 ExUnit.start(timeout: :infinity, seed: 0)

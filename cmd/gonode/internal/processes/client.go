@@ -33,7 +33,11 @@ func Client(a *cli.App) *cobra.Command {
 			"dependencies. Its documentation explains how to configure it. The module keeps working when you add functions\n" +
 			"to the service; regenerate it to call the new ones.\n\n" +
 			"With --child, the module also builds the Go program during mix compile, and runs it as the child of a\n" +
-			"supervisor. Most Mix projects should use the Mix package and mix gonode.gen instead; see docs/mix.md.",
+			"supervisor. Most Mix projects should use the Mix package and mix gonode.gen instead; see docs/mix.md.\n\n" +
+			"Unlike with the package, the program's go.mod determines its version of gonode, and you get fixes to the\n" +
+			"Elixir library only when you generate the module again. Before OTP 25, the parent node must have a name.\n" +
+			"Before Elixir 1.12, the executable is built into priv/native, so add that directory to .gitignore and\n" +
+			".dockerignore.",
 		Example: "  gonode client stock@go1@127.0.0.1 --module Shop.Stock > lib/shop/stock.ex",
 		Args:    cli.Takes("NAME@NODE", 1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -14,6 +14,21 @@ defmodule Gonode.Service do
 
   Each module is also a behaviour, so tests can replace it, for example with Mox.
 
+  ## When a stream fails
+
+  The consumer first receives the items that came before the error. It then raises:
+
+    * `RuntimeError` with the message, if the Go function or its iterator returns an error, or the
+      service is stopped
+    * the reason of an `*etf.Error`, which Elixir usually wraps in an `ErlangError`
+    * `ArgumentError`, if an argument has the wrong type
+    * `ErlangError` with `:overloaded`, if there are too many streams on every server
+    * the module's own exception, such as `Shop.Files.ShutdownError`, if the Go node is shutting
+      down
+
+  If the function panics, a timeout expires or the connection is lost, the consumer exits instead,
+  as in `GenServer.call/3`.
+
   ## Configuration
 
       config :shop, Shop.Stock, timeout: 5000
@@ -35,39 +50,78 @@ defmodule Gonode.Service do
   If the module has a `:dir`, `mix compile` builds the Go program in that directory, and the module
   runs it as the child of a supervisor.
 
+  ### Building
+
     * In `dev` and `test`, a change to `go.mod`, or to a source file or an embedded file of any
       local package that the program imports, causes a build. After you change Go or its settings,
       run `mix compile --force`. Other environments run `go build` every time.
 
-    * If Go or the program's directory is missing, Mix uses the executable in `priv/native`, or
-      keeps that of the last build if the program hasn't changed. Without either, compilation
-      fails. The exception is that only Go is missing in `dev` or `test`, as it may be for your
-      editor: Mix then prints a notice, and the child fails to start.
+    * `go build` runs with the environment of `mix`, including `GOOS` and `GOARCH`. To set build
+      tags or `CGO_ENABLED`, begin `mix.exs` with a line like
+      `System.put_env("GOFLAGS", "-tags=netgo")`.
 
-    * The program's `go.mod` selects the versions of all modules but gonode, unless the program
-      can't be built with them. The build ignores `vendor` and `go.work`.
+    * `mix.lock` pins the version of gonode for Go as well as for Elixir. The program's `go.mod`
+      selects the versions of all other modules, unless the program can't be built with them. The
+      build ignores `vendor` and `go.work`.
+
+    * If Go or the program's directory is missing, Mix uses an executable that you have put at
+      `priv/native/stock`, for example from another Docker stage, or keeps that of the last build
+      if the program hasn't changed. Without either, compilation fails. The exception is that only
+      Go is missing in `dev` or `test`, as it may be for your editor: Mix then prints a notice, and
+      the child fails to start.
+
+    * Whenever Mix can build the program, it deletes the executable in `priv/native`.
+      `systools:make_tar` includes an executable only if it is in that directory.
+
+    * After you remove the last program, run `mix clean`.
+
+  ### Starting, crashing and stopping
+
+    * The supervisor starts its next child when `Options.Start` has returned and `Options.Ready`
+      reports no error. If the program fails instead, so does the application, with Go's error. If
+      `Options.Ready` depends on a later child of the supervisor, the start never finishes.
+
+    * A program that crashes or freezes is restarted, at most once a second. This doesn't count
+      toward your supervisor's restart limit. Running calls fail unless their function is
+      `Repeatable`, and new ones wait.
+
+    * A restart waits for open streams. To shorten that, pass `--stream-drain-time` in `:args`.
+
+    * A hot upgrade keeps the old program running until it crashes or you restart the child.
+
+    * The program ignores SIGTERM and SIGINT, because systemd signals all processes at once. It
+      also ignores systemd's variables and `LIBCLUSTER_*`. It stops when its supervisor stops it,
+      when this node exits, and when it loses its connection to this node. If this node exits or is
+      killed, the contexts of running calls are canceled.
+
+  ### Names and connections
 
     * The program's node is named after this one, the application and the program, such as
       `web1_shop_stock@host` for `web1@host`, or `shop_stock@host` for `shop@host`.
+
+    * The program connects to this node over the loopback interface. It then connects to the other
+      nodes of the cluster, so that its broadcasts reach all replicas.
 
     * The program gets this node's cookie, epmd port, tick time, listening address and
       TLS options. It registers with epmd only if this node is registered, and finds other nodes
       with this node's `-epmd_module`.
 
+    * `mix test` and `iex -S mix` start a node without a name, so the module names it
+      `nonode@localhost`. That node doesn't accept connections. If your tests need one that does,
+      run `elixir --sname test -S mix test`.
+
+    * If Mnesia starts before your application, name the node in `config/runtime.exs`, with
+      `if Code.ensure_loaded?(Shop.Stock), do: Shop.Stock.start_node()`.
+
     * If this node has neither a name nor a cookie, Erlang creates `~/.erlang.cookie` when the
       module names it. If the home directory is read-only, pass a cookie with `elixir --cookie`.
       A release has its own cookie.
 
-    * The program ignores SIGTERM and SIGINT, because systemd signals all processes at once. It
-      also ignores systemd's variables and `LIBCLUSTER_*`. It stops when its supervisor stops it,
-      when this node exits, and when it loses its connection to this node.
+  ### Logging
 
-    * Output other than log records is logged at the `:info` level after half a second, or as an
-      error if the program fails by then. If more than 1 MiB waits for Logger, half is dropped.
-
-    * A restart waits for open streams. To shorten that, pass `--stream-drain-time` in `:args`.
-
-    * If `Options.Ready` depends on a later child of the supervisor, the start never finishes.
+  Messages from `log/slog` go to `Logger` with their levels, and so does the stack trace of a panic.
+  Other output is logged at the `:info` level after half a second, or as an error if the program
+  fails by then. If more than 1 MiB waits for Logger, half is dropped.
 
   ## Options
 

@@ -6,16 +6,18 @@ defmodule Mix.Tasks.Gonode.Gen do
 
       $ mix gonode.gen
 
-  Without arguments, it updates the modules of all Go programs in the project. It builds and starts
-  each program, so whatever `Options.Start` needs, such as a database, must be available. If
-  anything fails, the old file stays as it is.
+  Without arguments, it updates the modules of all Go programs in the project, even if they have
+  merge conflicts. It builds and starts each program, so whatever `Options.Start` needs, such as a
+  database, must be available. If anything fails, the old file stays as it is. If you forget to
+  update a module, the application logs a warning when it starts.
 
   The task doesn't use the `:env` and `:args` of the child specification. The program inherits the
   task's environment, and gets the arguments that follow `--`:
 
       $ STOCK_FILE=stock.csv mix gonode.gen -- --currency EUR
 
-  To add a module for a service of a program in the project, name the service and the directory:
+  To add a module for a service of a program in the project, name the service and the directory.
+  Then add the new module to the supervisor, too:
 
       $ mix gonode.gen prices --child native/stock
 

@@ -9,6 +9,8 @@ defmodule Mix.Tasks.Gonode.New do
   It writes a Go program to `native/stock`, and generates its module, which is `Shop.Stock` in the
   application `shop`. Add that module to the children of a supervisor to run the program.
 
+  In an umbrella, run the task in one of the applications.
+
   ## Options
 
     * `--module` - another name for the module
