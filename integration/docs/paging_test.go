@@ -17,7 +17,6 @@ import (
 
 	"gonode/integration/beam"
 	"gonode/integration/harness"
-	"gonode/integration/manual"
 	"gonode/integration/needs"
 )
 
@@ -61,16 +60,14 @@ func TestPagerDutyHookOpensAndClosesIncident(t *testing.T) {
 	})
 }
 
-// pagingScript saves the manual's script with the receiver's URL and a short pause between retries, and returns its path.
+// pagingScript saves examples/pagerduty/page.sh with the receiver's URL and a short pause between retries, and returns its path.
 func pagingScript(t *testing.T, url string) string {
 	const pagerDuty = "https://events.pagerduty.com/v2/enqueue"
+	script := harness.ReadFile(t, "examples/pagerduty/page.sh")
+	require.Contains(t, script, pagerDuty)
+	script = strings.NewReplacer(pagerDuty, url, "--retry-delay 10", "--retry-delay 1").Replace(script)
 	path := filepath.Join(t.TempDir(), "page.sh")
-	for _, block := range manual.Blocks(harness.ReadFile(t, "docs/inspecting.md"), "sh") {
-		if strings.Contains(block, pagerDuty) {
-			script := strings.NewReplacer(pagerDuty, url, "--retry-delay 10", "--retry-delay 1").Replace(block)
-			require.NoError(t, os.WriteFile(path, []byte(script), 0o600))
-		}
-	}
+	require.NoError(t, os.WriteFile(path, []byte(script), 0o600))
 	return path
 }
 
