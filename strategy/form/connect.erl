@@ -27,7 +27,9 @@ end,
 %% Holding this lock keeps global from synchronizing before all nodes are connected. Otherwise, it
 %% could monitor a registered process over another Go node's probe, and forget the name when the
 %% probe closes. With dist_auto_connect set to never, it would also disconnect nodes, because it
-%% can't complete the mesh itself. Concurrent requests share the lock.
+%% can't complete the mesh itself. And if this node synchronizes through a near member just as a
+%% distant one connects, global in OTP 27 drops the distant member's names for good.
+%% Concurrent requests share the lock.
 Lock = {global, gonode},
 
 %% The lock is kept a little longer, because other nodes may have started later. Until it is free,

@@ -1,0 +1,121 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gonode/integration/beam"
+	"gonode/integration/harness"
+	"gonode/integration/needs"
+	"gonode/internal/testkit/freeport"
+	"gonode/node"
+	"gonode/strategy"
+)
+
+// latency is the time that data needs to reach the distant node, or to come from it.
+const latency = 24 * time.Millisecond
+
+// slowPort returns a port that leads to the given one, with latency in each direction.
+func slowPort(t *testing.T, port int) int {
+	t.Helper()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	t.Cleanup(func() { listener.Close() })
+	forward := func(dst, src net.Conn) { // exits when either node closes its connection
+		defer dst.Close()
+		for buffer := make([]byte, 64<<10); ; {
+			n, err := src.Read(buffer)
+			time.Sleep(latency)
+			if _, failed := dst.Write(buffer[:n]); err != nil || failed != nil {
+				return
+			}
+		}
+	}
+	go func() { // exits when the listener is closed
+		for {
+			from, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			time.Sleep(5 * latency) // for epmd and TCP; with this delay, the connection comes up while global synchronizes
+			to, err := net.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", port))
+			if err != nil {
+				from.Close()
+				continue
+			}
+			go forward(to, from)
+			go forward(from, to)
+		}
+	}()
+	return listener.Addr().(*net.TCPAddr).Port
+}
+
+// startWithDistantMember starts the named nodes and the node far, which is distant from all of them. It returns them by
+// name, and a function that starts a Go node that forms a cluster of them.
+func startWithDistantMember(t *testing.T, c *harness.Cluster, names ...string) (nodes map[string]*beam.Node, form func()) {
+	t.Helper()
+	farPort := freeport.Get()
+	listed := []strategy.Node{{Name: "far@127.0.0.1", Address: fmt.Sprintf("127.0.0.1:%d", farPort)}}
+	nearView, farView := fmt.Sprintf("far=%d", slowPort(t, farPort)), fmt.Sprintf("far=%d", farPort)
+	for _, name := range names {
+		port := freeport.Get()
+		listed = append(listed, strategy.Node{Name: name + "@127.0.0.1", Address: fmt.Sprintf("127.0.0.1:%d", port)})
+		nearView += fmt.Sprintf(" %s=%d", name, port)
+		farView += fmt.Sprintf(" %s=%d", name, slowPort(t, port))
+	}
+	with := func(ports string) func(*beam.Options) {
+		return func(o *beam.Options) {
+			o.Args = []string{"-epmd_module", "gonode_address"}
+			o.Env = []string{"GONODE_PORTS=" + ports}
+		}
+	}
+	nodes = map[string]*beam.Node{"far": c.Beam("far", with(farView))}
+	for _, name := range names {
+		nodes[name] = c.Beam(name, with(nearView))
+	}
+	return nodes, func() {
+		c.GoNode("go", func(cfg *node.Config) {
+			cfg.Hidden = true
+			cfg.Topologies = []strategy.Source{{Name: "shop", Form: true, Strategy: strategy.Func(
+				func(ctx context.Context, out chan<- strategy.Set) error {
+					return strategy.Send(ctx, out, strategy.Set{Nodes: listed})
+				})}}
+		})
+	}
+}
+
+// The newcomer follows the advice in docs/forming.md: as soon as it has a peer, it calls global:sync/0, and then registers
+// a singleton. Without the lock in connect.erl, it would never learn the names of the distant member.
+func TestNewcomerLearnsNamesOfDistantMember(t *testing.T) {
+	needs.Long(t)
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		nodes, form := startWithDistantMember(t, c, "a", "b", "newcomer")
+		far, newcomer := nodes["far"], nodes["newcomer"]
+		members := []*beam.Node{nodes["a"], nodes["b"], far}
+		harness.Eval(t, nodes["a"], "[true,true]", "[net_kernel:connect_node(Node) || Node <- ['b@127.0.0.1', 'far@127.0.0.1']]")
+		awaitMesh(t, members)
+		harness.Eval(t, far, "yes", "global:sync(), global:register_name(stock, gonode_test:recorder(stock))")
+		for _, b := range members {
+			harness.EvalWithin(t, b, "[stock]", "global:sync(), global:registered_names()")
+		}
+		newcomer.Eval(t, `Results = gonode_test:recorder(results),
+			spawn(fun() ->
+				gonode_test:wait(fun() -> nodes() =/= [] end),
+				ok = global:sync(),
+				Results ! global:register_name(stock, Results)
+			end)`)
+
+		form()
+		harness.EvalWithin(t, newcomer, "1", "length(gonode_test:recorded(results))")
+		harness.Eval(t, newcomer, "[no]", "gonode_test:recorded(results)")
+		awaitMesh(t, append(members, newcomer))
+		for _, b := range nodes {
+			harness.Eval(t, b, "'far@127.0.0.1'", "global:sync(), node(global:whereis_name(stock))")
+		}
+	})
+}
