@@ -105,6 +105,29 @@ func TestLongQueueIsSeenToMove(t *testing.T) {
 	})
 }
 
+// Both kinds of request stop waiting during the sample. One kind then exits, and the other backs off in another function.
+func TestSampleTellsFinishedRequestsFromRetries(t *testing.T) {
+	needs.Long(t)
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		harness.Eval(t, c.Beam("shop"), "ok", `Database = spawn(fun Ignore() -> receive _ -> Ignore() end end),
+			spawn(fun Arrive() ->
+				spawn(fun() -> timer:sleep(500), done end),
+				spawn(fun() -> catch gen_server:call(Database, connect, 500), receive after 60000 -> retry end end),
+				receive after 50 -> Arrive() end
+			end), ok`)
+		requireReports(c, "the survey", []string{"timer:sleep/1: all exited", "gen:do_call/4: none exited"}, func() (text string) {
+			for _, s := range examine(c, "shop").Nodes[0].Samples {
+				for _, g := range s.Groups {
+					if g.Count >= 5 && g.Stayed == 0 {
+						text += g.Stack[0] + map[int64]string{0: ": none exited", g.Count: ": all exited"}[g.Exited] + "\n"
+					}
+				}
+			}
+			return text
+		})
+	})
+}
+
 func TestSupervisorReportsAreCountedUpToLimit(t *testing.T) {
 	needs.Long(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {

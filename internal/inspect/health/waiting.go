@@ -52,6 +52,9 @@ type WaitingGroup struct {
 	Stayed  int64  `json:"stayed"` // processes that were waiting in both snapshots, and didn't run in between
 	New     int64  `json:"new"`    // processes that were spawned between the snapshots, and joined the group
 
+	// Exited is the number of processes that exited between the snapshots.
+	Exited int64 `json:"exited,omitempty"`
+
 	// Unseen is the number of processes that wait in the same function, but exceed MaxSampled. Any of them may belong to the
 	// group, so the other counts are then lower bounds.
 	Unseen int64 `json:"unseen,omitempty"`
@@ -107,6 +110,7 @@ func (s *Sample) merged() map[string]WaitingGroup {
 		}
 		sum.Count += c.Count
 		sum.Stayed += c.Stayed
+		sum.Exited += c.Exited
 		sum.New += c.New
 		sum.Unseen = max(sum.Unseen, c.Unseen)
 		all[key] = sum
@@ -193,6 +197,7 @@ func (s *sightings) total() (sum WaitingGroup) {
 	for _, c := range s {
 		sum.Count += c.Count
 		sum.Stayed += c.Stayed
+		sum.Exited += c.Exited
 		sum.New += c.New
 		sum.Unseen += c.Unseen
 	}
@@ -240,6 +245,14 @@ func (s *sightings) pilesUp(resolvedAt int64) bool {
 		return true
 	}
 	return resolvedAt > 0 && s.last().Count >= resolvedAt && s.isSlow()
+}
+
+// survives reports whether at least a third of the processes that ran during the samples were still alive afterwards. A
+// process that retries stays alive, although it may be elsewhere, such as in a backoff. One whose request is answered exits.
+func (s *sightings) survives() bool {
+	total := s.total()
+	ran := total.Count - total.Stayed
+	return 3*(ran-total.Exited) >= ran
 }
 
 // isServed reports whether the processes are callers, and some of them have left the queue.
@@ -302,7 +315,7 @@ func (n *Node) blockages() (all []blockage) {
 		pilesUp := seen.pilesUp(n.PiledUp[key])
 		if !seen.isSlow() {
 			// Processes that move quickly are only a problem if more and more of them are retrying.
-			if !pilesUp || !b.mayBeRetrying() {
+			if !pilesUp || !b.mayBeRetrying() || !seen.survives() {
 				continue
 			}
 			b.retries = true

@@ -67,6 +67,36 @@ func TestOutagesAreDistinguishedFromHealthyWaiting(t *testing.T) {
 	}
 }
 
+func TestOnlyProcessesThatStayAliveAreTakenForRetries(t *testing.T) {
+	for _, tt := range []struct {
+		name           string
+		function       string
+		stayed, exited int64 // in percent
+		isBad          bool
+	}{
+		{name: "HTTP requests are answered", function: "httpc:handle_answer/3", exited: 100},
+		{name: "some answers take longer", function: "httpc:handle_answer/3", stayed: 40, exited: 60},
+		{name: "a few processes send another request", function: "httpc:handle_answer/3", exited: 70},
+		{name: "HTTP requests are retried", function: "httpc:handle_answer/3", isBad: true},
+		{name: "requests give up after a few attempts", function: "prim_inet:connect0/4", stayed: 20, exited: 50, isBad: true},
+		{name: "long-lived processes await one task after another", function: "Elixir.Task:await_receive/3"},
+		{name: "long-lived processes read streams of tasks", function: "Elixir.Task.Supervised:stream_reduce/7"},
+	} {
+		var samples []Sample
+		for _, count := range []int64{100, 200, 300} {
+			half := WaitingGroup{Mailbox: Mailbox{Stack: []string{tt.function}}, Place: "shop:handle/1", Library: true, Count: count}
+			half.Stayed, half.Exited = count*tt.stayed/100, count*tt.exited/100
+			samples = append(samples, Sample{Groups: []WaitingGroup{half, half}})
+		}
+		found := verdicts(healthyNode("a@h", sampled(samples...)))
+		if tt.isBad {
+			require.Regexp(t, "^bad waiting: ", strings.Join(found, "\n"), tt.name)
+		} else {
+			require.Empty(t, found, tt.name)
+		}
+	}
+}
+
 // A group of waiting processes may stop growing only because their requests time out, so it must be reported until it
 // shrinks.
 func TestPileUpIsReportedUntilItShrinks(t *testing.T) {

@@ -56,25 +56,27 @@ end,
 %% Returns the members that have hardly run since Observe. They may have used a few reductions,
 %% because each query about a process costs it one, and a slow disk still completes an occasional
 %% operation.
-StillWaiting = fun(#{stack := [{Module, _, _, _} | _], reductions := Before}) ->
+StillWaiting = fun(#{stack := [{Module, _, _, _} | _], reductions := Before}, After) ->
     Allowed = case Module of
         prim_file -> 100;
         _ -> 15
     end,
-    {_, Members} = lists:unzip(Before),
-    Pairs = lists:zip(Before, InfoOfEach(Members, reductions)),
+    Pairs = lists:zip(Before, After),
     Pair = {{{'_', '$1'}, '$3'}, {{'_', '$2'}, '_'}},
     Select(Pairs, Pair, [{'=<', {'-', '$2', '$1'}, Allowed}], '$3')
 end,
 
 %% Returns one part of a group for each of its targets. A small group is dropped if all of its
 %% members have moved on.
-Recheck = fun(#{count := Count, targets := Targets} = Group) ->
-    case StillWaiting(Group) of
+Recheck = fun(#{count := Count, targets := Targets, reductions := Before} = Group) ->
+    {_, Members} = lists:unzip(Before),
+    After = InfoOfEach(Members, reductions),
+    Exited = Select(After, {undefined, '$1'}, [], '$1'),
+    case StillWaiting(Group, After) of
         [] when Count < 5 ->
             [];
         Stayed ->
-            [Group#{stayed => Stayed, target => Target, share => Share}
+            [Group#{stayed => Stayed, exited => Exited, target => Target, share => Share}
              || {Target, Share} <- Targets]
     end
 end,

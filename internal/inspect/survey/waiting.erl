@@ -58,6 +58,7 @@ DescribePart = fun(#{stack := Stack, stayed := Stayed, share := Share} = Part, N
     Description = #{
         count => round(Share * map_get(count, Part)),
         stayed => round(Share * length(Stayed)),
+        exited => round(Share * length(map_get(exited, Part))),
         new => round(Share * length(Joined)),
         unseen => map_get(unseen, Part),
         name => LabelOfFirst(Stayed),
