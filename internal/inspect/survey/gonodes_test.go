@@ -213,6 +213,22 @@ func TestShutdownOfSilentNodeIsNotTakenForClean(t *testing.T) {
 	require.Empty(t, endingAfterShutdown(t, func(n *member) { n.recordSilence(time.Now(), time.Now()) }))
 }
 
+// The application controller doesn't reply while an application is slow to stop, so a scan finds no masters then.
+func TestMastersAreKeptUntilScanFindsNewOnes(t *testing.T) {
+	before, after := []gen.PID{{ID: 2}, {ID: 1}}, []gen.PID{{ID: 1}}
+	n := &member{masters: before}
+	var changed watchResult
+	changed.reply.Outcome = "changed"
+	changed.store(n)
+	(&scanResult{}).store(n)
+	require.Equal(t, before, n.masters)
+	require.True(t, n.lostMaster)
+
+	(&scanResult{Masters: after}).store(n)
+	require.Equal(t, after, n.masters)
+	require.False(t, n.lostMaster)
+}
+
 // endingAfterShutdown starts the jobs of a member, calls change, and shuts the member down.
 func endingAfterShutdown(t *testing.T, change func(*member)) (ending health.Ending) {
 	synctest.Test(t, func(t *testing.T) {

@@ -64,7 +64,10 @@ func (s *scanResult) store(n *member) {
 	}
 	n.Scan = s.read()
 	n.Scan.At = time.Now()
-	n.masters = s.Masters
+	if len(s.Masters) > 0 { // the application controller doesn't reply while it stops an application
+		n.masters = s.Masters
+		n.lostMaster = false
+	}
 	noProc := health.Outcome{State: health.Skipped, Reason: "that needs the /proc of Linux"}
 	if s.Files.Limit == 0 {
 		n.Record(noProc, health.QueryFiles)

@@ -1,7 +1,7 @@
 %% Sets up the monitors that tell watch.erl when an application, the node or gonode stops.
 %%
 %% Input:   Masters - the application masters, most recently started first
-%% Defines: Client, MonitorShutdown, MeaningOfExit
+%% Defines: Client, MonitorShutdown, MonitorRemaining, MeaningOfExit
 %% Cost:    Up to three monitors, and a helper process that wakes up every 5 seconds.
 
 %% If gonode is connected directly, this process exits when gonode does.
@@ -14,9 +14,9 @@ MonitorClient = fun() ->
 end,
 
 %% Returns when an application master has died, or when a message arrives.
-PollMasters = fun PollMasters() ->
-    case lists:all(fun erlang:is_process_alive/1, Masters) of
-        true -> receive _ -> ok after 5000 -> PollMasters() end;
+PollMasters = fun PollMasters(Watched) ->
+    case lists:all(fun erlang:is_process_alive/1, Watched) of
+        true -> receive _ -> ok after 5000 -> PollMasters(Watched) end;
         false -> ok
     end
 end,
@@ -27,19 +27,33 @@ end,
 MonitorMasters = fun
     ([]) ->
         ok;
-    ([FirstToStop | _]) ->
+    ([FirstToStop | _] = Watched) ->
+        put(masters, Watched),
         Watcher = self(),
         spawn_monitor(fun() ->
             put('$initial_call', {gonode, query, 0}),
             monitor(process, Watcher),
             try
                 group_leader(FirstToStop, self()),
-                PollMasters()
+                PollMasters(Watched)
             catch
                 %% The pids are stale if the node has restarted.
                 _:_ -> ok
             end
         end)
+end,
+
+IsAlive = fun(Pid) -> try is_process_alive(Pid) catch error:badarg -> false end end,
+
+%% Replaces a helper that has exited, because some nodes, such as RabbitMQ, stop a few applications
+%% before they call init:stop/0. A master that has killed the helper may not have exited yet.
+MonitorRemaining = fun(Reason) ->
+    Remaining = case {Reason, erase(masters)} of
+        {_, undefined} -> [];
+        {killed, [_Stopping | Others]} -> Others;
+        {_, Watched} -> Watched
+    end,
+    MonitorMasters(lists:filter(IsAlive, Remaining))
 end,
 
 MonitorShutdown = fun() ->
@@ -50,7 +64,8 @@ end,
 
 %% A node stops its applications first, then kernel_safe_sup, and then its connections. It does so
 %% after init:stop/0, but also when a permanent application has failed. Only the status of init
-%% distinguishes the two.
+%% distinguishes the two. If distribution was started at run time, the connections close before
+%% kernel_safe_sup exits.
 MeaningOfExit = fun(Process) ->
     case {init:get_status(), Process} of
         {{stopping, _}, _} -> stopped;

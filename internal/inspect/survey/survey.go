@@ -93,6 +93,7 @@ type member struct {
 
 	rescan      bool      // an application has stopped since the last scan
 	masters     []gen.PID // the application masters
+	lostMaster  bool      // watch.erl has reported that one of masters has exited
 	supervisors []gen.PID // the supervisors that have recently restarted a child
 	lastRestart time.Time
 	hasCounted  bool        // restarts have been counted at least once

@@ -110,13 +110,14 @@ func watch(ctx context.Context, s *Survey, n member) (store func(*member), err e
 		found.windows = 1
 	}
 	variables := map[string]any{
-		"Trace":    !s.cfg.NoTrace,
-		"Window":   found.window.Milliseconds(),
-		"Windows":  found.windows,
-		"Most":     health.MaxErrors,
-		"Masters":  n.masters,
-		"IsUrgent": isFirst,
-		"Rest":     program("errors"),
+		"Trace":         !s.cfg.NoTrace,
+		"Window":        found.window.Milliseconds(),
+		"Windows":       found.windows,
+		"Most":          health.MaxErrors,
+		"Masters":       n.masters,
+		"IsChangeKnown": n.lostMaster,
+		"IsUrgent":      isFirst,
+		"Rest":          program("errors"),
 	}
 	found.begin = time.Now()
 	err = s.evaluate(ctx, n.Name, found.window*time.Duration(found.windows), program("watch"), variables, &found.reply)
@@ -152,7 +153,7 @@ func (r *watchResult) store(n *member) {
 	case health.Stopped, health.GaveUp:
 		n.Ending = r.reply.Outcome
 	case "changed":
-		n.masters = nil
+		n.lostMaster = true
 		n.rescan = true
 	default:
 		n.Ending = ""

@@ -5,9 +5,10 @@
 %% Input:   Windows - how many windows to count while there are no errors
 %% Input:   Most - counting stops at this many errors
 %% Input:   IsUrgent - whether to return as soon as the result is certain
+%% Input:   IsChangeKnown - whether gonode already knows that some of the Masters have exited
 %% Input:   Rest - the program errors.erl
 %% Uses:    trace.erl - StartTrace
-%% Uses:    shutdown.erl - Client, MonitorShutdown, MeaningOfExit
+%% Uses:    shutdown.erl - Client, MonitorShutdown, MonitorRemaining, MeaningOfExit
 %% Uses:    evaluate.erl - Evaluate
 %% Result:  A health.Errors, the outcome (running, changed, stopped or gave_up), and the reason
 %%          why errors weren't counted, if any.
@@ -19,6 +20,7 @@
 %%   session         the trace session, until it is destroyed
 %%   began           when the current window began
 %%   flooded         when the count reached Most
+%%   masters         the application masters that the helper in shutdown.erl polls
 %%   {Caller, Time}  seen, for each event that has been traced
 
 put('$initial_call', {gonode, query, 0}),
@@ -99,6 +101,15 @@ end,
 
 %%% The watcher
 
+%% An application has stopped, and the node may be about to follow. A failure between two runs of
+%% this program would look like a clean shutdown, so only the first change ends a run early.
+ReportChange = fun() ->
+    case IsChangeKnown of
+        true -> ok;
+        false -> erlang:send_after(500, self(), changed)
+    end
+end,
+
 %% Returns {Outcome, Count, Examples}.
 Loop = fun Loop(WindowsLeft, {Count, _, Examples} = Tally) ->
     receive
@@ -106,11 +117,11 @@ Loop = fun Loop(WindowsLeft, {Count, _, Examples} = Tally) ->
             Loop(WindowsLeft, CountEvent(Caller, Event, Tally));
         {'DOWN', _, _, Client, _} ->
             {running, Count, []};
-        {'DOWN', _, _, Process, _} ->
+        {'DOWN', _, _, Process, Reason} ->
             case MeaningOfExit(Process) of
                 changed ->
-                    %% An application has stopped, and the node may be about to follow.
-                    erlang:send_after(500, self(), changed),
+                    MonitorRemaining(Reason),
+                    ReportChange(),
                     Loop(WindowsLeft, Tally);
                 Ending ->
                     {Ending, Count, []}

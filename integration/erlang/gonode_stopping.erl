@@ -1,0 +1,36 @@
+%% Applications that stop in the same order as those of RabbitMQ, and functions that follow gonode's watcher (watch.erl).
+-module(gonode_stopping).
+-export([run/0, watcher/1, await_next_watcher/1]).
+-export([start/2, prep_stop/1, stop/1, init/1]).
+
+%% run() starts four permanent applications, whose supervisors have the same names. The last one to stop takes a second,
+%% which lets the watcher reply on a busy machine.
+run() -> lists:foreach(fun run/1, [{library, 1000}, {listeners, 0}, {broker, 0}, {plugin, 0}]).
+
+run({App, _StopTime} = Argument) ->
+    ok = application:load({application, App, [{mod, {?MODULE, Argument}}]}),
+    ok = application:start(App, permanent).
+
+%% watcher(App) waits until a watcher's helper has joined the application, and returns the watcher.
+watcher(App) ->
+    Master = application_controller:get_master(App),
+    Find = fun() -> [W || P <- processes(), is_query(P), process_info(P, group_leader) =:= {group_leader, Master},
+                          {monitors, [{process, W}]} <- [process_info(P, monitors)]] end,
+    true = gonode_test:wait(fun() -> Find() =/= [] end),
+    hd(Find()).
+
+%% await_next_watcher(Old) waits until another watcher has replaced Old, and returns it.
+await_next_watcher(Old) ->
+    Find = fun() -> [P || P <- element(2, process_info(whereis(kernel_safe_sup), monitored_by)), P =/= Old, is_query(P)] end,
+    true = gonode_test:wait(fun() -> Find() =/= [] end),
+    hd(Find()).
+
+is_query(P) -> is_pid(P) andalso node(P) =:= node() andalso proc_lib:translate_initial_call(P) =:= {gonode, query, 0}.
+
+start(_, {App, StopTime}) ->
+    {ok, Pid} = supervisor:start_link({local, App}, ?MODULE, []),
+    {ok, Pid, StopTime}.
+
+prep_stop(StopTime) -> timer:sleep(StopTime).
+stop(_) -> ok.
+init([]) -> {ok, {#{}, []}}.

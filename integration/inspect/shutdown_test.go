@@ -1,0 +1,83 @@
+package inspect
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gonode/integration/beam"
+	"gonode/integration/harness"
+	"gonode/integration/needs"
+	"gonode/internal/inspect/health"
+	"gonode/internal/inspect/survey"
+	"gonode/node"
+)
+
+// The node starts its distribution at run time, as RabbitMQ does, so its connections close before kernel_safe_sup exits.
+func TestShutdownIsCleanAfterApplicationsHaveStopped(t *testing.T) {
+	needs.Long(t)
+	for name, apps := range map[string][2]string{"in order": {"plugin", "broker"}, "out of order": {"broker", "plugin"}} {
+		t.Run(name, func(t *testing.T) {
+			harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+				shop := c.Beam("shop", func(o *beam.Options) {
+					o.Name = ""
+					o.Args = []string{"-kernel", "inet_dist_use_interface", "{127,0,0,1}"}
+				})
+				harness.Eval(t, shop, "true", "{ok, _} = net_kernel:start(['shop@127.0.0.1', longnames]), erlang:set_cookie(node(), '%s')", harness.Cookie)
+				s := surveyStoppingNode(c, shop)
+				harness.Eval(t, shop, "ok", `First = gonode_stopping:watcher(plugin),
+					application:stop(%s),
+					gonode_stopping:await_next_watcher(First),
+					application:stop(%s),
+					spawn(init, stop, []), ok`, apps[0], apps[1])
+				require.Equal(t, health.Stopped, awaitEnding(t, s))
+			})
+		})
+	}
+}
+
+// A node that fails between two runs of watch.erl looks as if it was shut down. So the run that follows a change must go
+// on, however many applications stop.
+func TestWatcherOutlastsFurtherChanges(t *testing.T) {
+	needs.Long(t)
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		shop := c.Beam("shop")
+		s := surveyStoppingNode(c, shop)
+		harness.Eval(t, shop, "running", `First = gonode_stopping:watcher(plugin),
+			application:stop(plugin),
+			Ref = monitor(process, gonode_stopping:await_next_watcher(First)),
+			application:stop(broker),
+			receive {'DOWN', Ref, _, _, _} -> returned after 1000 -> running end`)
+		if c.Release > "27" {
+			return // a busy node may disconnect before it has reported the failure
+		}
+		harness.Eval(t, shop, "ok", "spawn(fun() -> exit(whereis(listeners), kill) end), ok")
+		require.Equal(t, health.GaveUp, awaitEnding(t, s))
+	})
+}
+
+// surveyStoppingNode starts the applications of gonode_stopping.erl on shop, and surveys it until the test ends.
+func surveyStoppingNode(c *harness.Cluster, shop *beam.Node) *survey.Survey {
+	harness.Eval(c.T, shop, "ok", "gonode_stopping:run()")
+	look := c.GoNode("look", harness.Quietly, func(cfg *node.Config) { cfg.Hidden = true })
+	require.NoError(c.T, look.Connect(harness.Context(c.T), "shop@127.0.0.1"))
+	s := survey.New(survey.Config{Node: look})
+	done := make(chan struct{})
+	go func() { // exits when the test ends
+		defer close(done)
+		s.Run(c.T.Context())
+	}()
+	c.T.Cleanup(func() { <-done })
+	return s
+}
+
+// awaitEnding waits until the survey's only node has gone, and returns how it ended.
+func awaitEnding(t *testing.T, s *survey.Survey) health.Ending {
+	var found health.Cluster
+	harness.Eventually(t, "the node has gone", func() bool {
+		s.Wake()
+		found, _, _ = s.Cluster()
+		return len(found.Gone) > 0
+	})
+	return found.Gone[0].Ending
+}
