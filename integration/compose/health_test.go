@@ -152,6 +152,28 @@ func TestRabbitMQAlarmAndPartitionAreReported(t *testing.T) {
 	}
 }
 
+// rabbitmqctl stop stops the plugins and the broker before it calls init:stop/0.
+func TestRabbitMQStopIsCleanShutdown(t *testing.T) { eachServerImage(t, testRabbitMQStop) }
+
+func testRabbitMQStop(t *testing.T, s *stack, image string) {
+	v := serversFrom(t, s, image, `umask 077; echo monster > ~/.erlang.cookie; umask 022; mkdir -p /etc/rabbitmq
+		echo '[rabbitmq_management].' > /etc/rabbitmq/enabled_plugins
+		rabbitmq-server & exec sleep 3600`)[0]
+	v.awaitBoot(t, "rabbit@$HOSTNAME", "rabbit is_booted")
+	s.docker(t, "exec", "-d", v.name, "sh", "-c", "gonode run --name map@$HOSTNAME --hidden --strategy epmd --hosts rabbit@$HOSTNAME --http 8080")
+
+	// The helper of watch.erl is the only query whose group leader is a local process.
+	v.succeeds(t, `gonode eval rabbit@$HOSTNAME '[true || P <- processes(), proc_lib:translate_initial_call(P) =:= {gonode, query, 0},
+		{_, Leader} <- [process_info(P, group_leader)], node(Leader) =:= node()]' | grep true`)
+	v.succeeds(t, "rabbitmqctl stop")
+	var members string
+	eventually(t, "the broker has gone", func() bool {
+		members, _ = v.sh("wget -qO- http://127.0.0.1:8080/members")
+		return strings.Contains(members, v.name+" shut down") || strings.Contains(members, "is missing")
+	})
+	require.NotContains(t, members, "is missing")
+}
+
 // TestHealthChecksPassOnlyWhileEjabberdRuns checks that the documented commands succeed on a healthy node, and fail when
 // ejabberd stops.
 func TestHealthChecksPassOnlyWhileEjabberdRuns(t *testing.T) {
