@@ -5,6 +5,7 @@
 
 %% run() starts four permanent applications, whose supervisors have the same names. The last one to stop takes a second,
 %% which lets the watcher reply on a busy machine.
+-spec run() -> ok.
 run() -> lists:foreach(fun run/1, [{library, 1000}, {listeners, 0}, {broker, 0}, {plugin, 0}]).
 
 run({App, _StopTime} = Argument) ->
@@ -12,6 +13,7 @@ run({App, _StopTime} = Argument) ->
     ok = application:start(App, permanent).
 
 %% watcher(App) waits until a watcher's helper has joined the application, and returns the watcher.
+-spec watcher(atom()) -> pid().
 watcher(App) ->
     Master = application_controller:get_master(App),
     Find = fun() -> [W || P <- processes(), is_query(P), process_info(P, group_leader) =:= {group_leader, Master},
@@ -20,6 +22,7 @@ watcher(App) ->
     hd(Find()).
 
 %% await_next_watcher(Old) waits until another watcher has replaced Old, and returns it.
+-spec await_next_watcher(pid()) -> pid().
 await_next_watcher(Old) ->
     Find = fun() -> [P || P <- element(2, process_info(whereis(kernel_safe_sup), monitored_by)), P =/= Old, is_query(P)] end,
     true = gonode_test:wait(fun() -> Find() =/= [] end),
@@ -27,10 +30,16 @@ await_next_watcher(Old) ->
 
 is_query(P) -> is_pid(P) andalso node(P) =:= node() andalso proc_lib:translate_initial_call(P) =:= {gonode, query, 0}.
 
+-spec start(normal, {atom(), timeout()}) -> {ok, pid(), timeout()}.
 start(_, {App, StopTime}) ->
     {ok, Pid} = supervisor:start_link({local, App}, ?MODULE, []),
     {ok, Pid, StopTime}.
 
+-spec prep_stop(timeout()) -> ok.
 prep_stop(StopTime) -> timer:sleep(StopTime).
+
+-spec stop(ok) -> ok.
 stop(_) -> ok.
+
+-spec init([]) -> {ok, {supervisor:sup_flags(), []}}.
 init([]) -> {ok, {#{}, []}}.
