@@ -48,7 +48,7 @@ require_postgres() {
 require_erlang() {
   require gcc gcc libc6-dev && require ip iproute2 && require systemd-analyze systemd && require openssl openssl &&
     require jq jq && require curl curl && require chromium chromium && require javac default-jdk-headless && require_postgres &&
-    require /usr/sbin/pgbouncer pgbouncer && integration/otp.sh && integration/otp.sh dialyzer rebar29
+    require /usr/sbin/pgbouncer pgbouncer && require /usr/bin/aws awscli && integration/otp.sh && integration/otp.sh dialyzer rebar29
 }
 
 # with_race ARG...: runs go test with the race detector. vet is left to `make lint`. By default, the detector delays the exit
@@ -60,7 +60,7 @@ with_race() { GORACE="atexit_sleep_ms=0 ${GORACE:-}" $GOTEST -race -vet=off -par
 with_nodes() { with_race -count=1 -p 1 "$@"; }
 
 # The requirements that require_erlang meets for any release.
-needs="long docs hosts memory postgres prometheus faketime foreign systemd openssl chromium ipv6 loopbacks script"
+needs="long docs hosts memory postgres prometheus faketime foreign systemd openssl chromium ipv6 loopbacks script aws"
 
 race() {
   require gcc gcc libc6-dev || return

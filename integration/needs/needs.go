@@ -111,6 +111,9 @@ func JQ(t TB) {
 	probed(t, "jq", exec.Command("sh", "-c", "command -v jq && command -v curl").Run())
 }
 
+// AWS is for tests that run the AWS CLI against a mock. They need Debian's awscli package.
+func AWS(t TB) { t.Helper(); need(t, "aws") }
+
 // Faketime is for tests that run Erlang nodes with a shifted clock. They need the library that otp.sh installs.
 func Faketime(t TB) { t.Helper(); need(t, "faketime") }
 
