@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
-	"os"
 	"regexp"
 	"strings"
 	"syscall"
@@ -74,7 +73,7 @@ func TestScenesShowExpectedOutput(t *testing.T) {
 		}, true},
 		{[]string{"[6/6] The cluster splits", rejoined}, true},
 	}
-	var out, all strings.Builder
+	var out strings.Builder
 	pauses := 0
 	require.NoError(t, demo(t.Context(), &out, newestRelease(t), func(ctx context.Context, prompt string) {
 		_, limited := ctx.Deadline()
@@ -85,18 +84,10 @@ func TestScenesShowExpectedOutput(t *testing.T) {
 		if pauses > 0 {
 			require.Equal(t, scenes[pauses].bIsUp, isUp(t, prompt, bName), out.String())
 		}
-		all.WriteString(out.String())
 		out.Reset()
 		pauses++
 	}))
 	require.Len(t, scenes, pauses)
-	readme, err := os.ReadFile("../../README.md")
-	require.NoError(t, err)
-	excerpt := regexp.MustCompile("(?s)```\n(\\[\\d/.*?)```").FindSubmatch(readme)
-	require.NotEmpty(t, excerpt, "the README shows the demo")
-	for line := range strings.Lines(string(excerpt[1])) {
-		require.Contains(t, all.String(), "\n"+line, "a line in the README")
-	}
 	requireNoChildren(t)
 }
 

@@ -24,7 +24,7 @@ func succeeds(n *harness.Newcomer, p *harness.Program) {
 	p.Exits(0)
 }
 
-// TestReadmeEvents runs the first example in the README, and then starts and stops a third node as the README describes.
+// TestReadmeEvents forms a cluster and subscribes to its events as the README does. A third node then joins and stops.
 func TestReadmeEvents(t *testing.T) {
 	needs.Docs(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
@@ -36,13 +36,13 @@ func TestReadmeEvents(t *testing.T) {
 		n := harness.Newcomer{C: c}
 		follow(&n, strings.NewReplacer(
 			"$ erl ", "$ exec erl -setcookie "+harness.Cookie+" ", // instead of the user's ~/.erlang.cookie
-			"$ go run ", "$ exec go run ",
+			"$ go run ", "$ exec go run ", "$ gonode ", "$ exec gonode ",
 		).Replace(strings.Join(manual.Blocks(text, "console|erlang"), "")))
 
-		web := c.Beam("web")
-		harness.EvalWithin(t, web, "true", "lists:member('go@127.0.0.1', nodes())")
-		web.Halt()
-		n.Enter("[receive {Tag, 'web@127.0.0.1'} -> Tag end || _ <- [1, 2]].")
+		jobs := c.Beam("jobs")
+		harness.EvalWithin(t, jobs, "['go@127.0.0.1','shop@127.0.0.1','web@127.0.0.1']", "lists:sort(nodes())")
+		jobs.Halt()
+		n.Enter("[receive {Tag, 'jobs@127.0.0.1'} -> Tag end || _ <- [1, 2]].")
 		n.Shows(n.Erl, "[nodeup,nodedown]")
 	})
 }

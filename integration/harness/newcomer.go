@@ -59,7 +59,8 @@ func normalize(text string) string {
 	for _, r := range [][2]string{
 		{`\d{4}-\d\d-\d\dT[\d:.]+Z`, "TIME"}, {`\x1b\[\d+m`, ""}, {`\b[0-9a-f]{16}\b`, "COOKIE"}, {`ERL_EPMD_PORT=\d+ `, ""},
 		{`http://127.0.0.1:\d+`, "PAGE"}, {` address=127.0.0.1:\d+`, " address=ADDRESS"},
-		{`^\d\d:\d\d:\d\d (INFO) ([a-z ]+) (\w+=)`, `level=$1 msg="$2" $3`}, // the manual shows logs in the terminal format
+		{`^\d\d:\d\d:\d\d (INFO) ([A-Za-z ]+)( \w+=|$)`, `level=$1 msg="$2"$3`}, // the manual shows logs in the terminal format
+		{`^\d\d:\d\d:\d\d (up|down) `, "$1 "},
 	} {
 		text = regexp.MustCompile(r[0]).ReplaceAllString(text, r[1])
 	}
