@@ -130,8 +130,8 @@ type Method struct {
 //
 // Such a parameter also accepts an Elixir struct, such as an Ecto schema or a protobuf message, and then ignores unknown
 // keys, as a parameter that isn't a pointer does. Dialyzer may object to that call, because the generated typespec lists
-// only the keys of the Go struct. A protobuf message is rejected if it holds an enum as an atom or a oneof as {tag, value}
-// for a field of a Go message; see etf/conversions.md.
+// only the keys of the Go struct. If the parameter is a Go protobuf message, enums given as atoms and oneofs given as
+// {tag, value} are rejected; see etf/conversions.md.
 //
 // Functions that do not return a stream can also be invoked with a cast, in which case results are discarded and errors
 // are logged. [OnMessage] receives only plain messages, and no casts, not even those to unknown functions.

@@ -119,7 +119,7 @@ func (c *Config) options() []option {
 		key(&n.Listen, into(input.Checked(input.Address, node.CheckListen)), `config:"listen" example:"127.0.0.1:0"
 			default:"(a free port, on all interfaces for a host name)" flag:"listen" type:"host:port"
 			help:"address to listen on, or host:first-last for a free port in a range. By default, the node listens on all
-			interfaces, unless the host in its name is an IP address or resolves only to loopback"`),
+			interfaces. If the host in its name is an IP address or resolves only to loopback, it listens only there"`),
 		key(&c.CookieFile, nil, `config:"cookie_file" path:"true" default:"~/.erlang.cookie" flag:"cookie-file"
 			help:"file that contains the cookie"`),
 		group("tls", "TLS between nodes. If the PEM files change, new connections use them within a minute. "+

@@ -182,7 +182,7 @@ func newFixture(t *testing.T, c *harness.Cluster) *fixture {
 	s.names = strings.NewReplacer(
 		"rabbit@db1", "a@127.0.0.1", "rabbit@$HOSTNAME", "a@127.0.0.1", "ejabberd@localhost", "a@127.0.0.1",
 		"config/runtime.exs > gonode.yaml", "runtime.exs > imported.yaml",
-		"rabbit@$(hostname -s)", "a@127.0.0.1", "shop@10.0.0.7", "a@127.0.0.1",
+		"rabbit@$(hostname -s)", "a@127.0.0.1", "map@$(hostname -s)", "map@127.0.0.1", "shop@10.0.0.7", "a@127.0.0.1",
 		"app@127.0.0.1", "a@127.0.0.1", "shop@127.0.0.1", "a@127.0.0.1", "$EMQX_NODE__NAME", "a@127.0.0.1", "$RELEASE_NODE",
 		"a@127.0.0.1",
 		"10.1.2.3", "127.0.0.1", "10.1.2.4", "127.0.0.1", "10.1.2.5", "127.0.0.1",

@@ -51,7 +51,7 @@ type Strategy struct {
 	// from HostsFiles are truncated at their first dot, so that the discovered nodes have short names too.
 	Self string
 
-	// Interval is how often each host is queried. If zero, 5 seconds is used. Unless it is longer than that, a host
+	// Interval is how often each host is queried. If zero, 5 seconds is used. If it is at most 5 seconds, a host
 	// that has just been listed without nodes, or has just lost its last one, gets up to 50 more queries.
 	Interval time.Duration `config:"interval" default:"5s"`
 

@@ -1,7 +1,8 @@
 // Package safe runs user code, so that a panic or a hang only fails the operation that called it. Errors give the
 // source location in the user's code.
 //
-// Apart from reporting panics and hangs, gonode reads a stack or a goroutine's ID only where a context can't tell:
+// Apart from reporting panics and hangs, gonode reads a stack or a goroutine's ID only where no context identifies the
+// caller:
 //
 //   - deadlock.go, reentry.go and drain.go in node/internal/serve find out whether a call or cast comes from a function's
 //     own goroutine. The function's other goroutines share its context, and it may use a new one.

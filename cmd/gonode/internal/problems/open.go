@@ -36,7 +36,7 @@ func Open(a *cli.App) *cobra.Command {
 			"nothing behind.\n\n" +
 			"The dashboard is available only to users of this host who know its URL. Press Ctrl-C to stop it. If there\n" +
 			"is no display, the command only prints the URL. To run it on a remote host, forward a port:\n\n" +
-			"  ssh -t -L 9140:localhost:9140 HOST gonode open NODE --http 9140\n\n" +
+			"  ssh -t -L 9140:localhost:9140 HOST \\\n    gonode open 'rabbit@$(hostname -s)' --http 9140\n\n" +
 			"If that host doesn't have gonode, forward the port of one Erlang node instead (epmd -names prints it), and\n" +
 			"open a name such as shop@127.0.0.1 with --port.\n\n" +
 			"For the same findings as text, use gonode doctor.",
