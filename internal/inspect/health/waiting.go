@@ -247,13 +247,18 @@ func (s *sightings) pilesUp(resolvedAt int64) bool {
 	return resolvedAt > 0 && s.last().Count >= resolvedAt && s.isSlow()
 }
 
-// survives reports whether at least a third of the processes that ran during the samples were still alive afterwards. A
-// process that retries stays alive, although it may be elsewhere, such as in a backoff. One whose request is answered exits.
+// survives reports whether enough of the processes that ran during the samples were still alive afterwards. A process that
+// retries stays alive, although it may be elsewhere, such as in a backoff. One whose request is answered exits.
 func (s *sightings) survives() bool {
+	if s.last().survivors()-s.first().survivors() >= pileUp { // answered requests in the same function may outnumber them
+		return true
+	}
 	total := s.total()
-	ran := total.Count - total.Stayed
-	return 3*(ran-total.Exited) >= ran
+	return 3*total.survivors() >= total.Count-total.Stayed
 }
+
+// survivors returns the number of processes that ran between the snapshots, and didn't exit.
+func (g *WaitingGroup) survivors() int64 { return g.Count - g.Stayed - g.Exited }
 
 // isServed reports whether the processes are callers, and some of them have left the queue.
 func (s *sightings) isServed() bool { return s.last().isQueue() && s.wait() > 0 }

@@ -76,7 +76,8 @@ func TestOnlyProcessesThatStayAliveAreTakenForRetries(t *testing.T) {
 	}{
 		{name: "HTTP requests are answered", function: "httpc:handle_answer/3", exited: 100},
 		{name: "some answers take longer", function: "httpc:handle_answer/3", stayed: 40, exited: 60},
-		{name: "a few processes send another request", function: "httpc:handle_answer/3", exited: 70},
+		{name: "a few processes send another request", function: "httpc:handle_answer/3", exited: 96},
+		{name: "retries pile up among answered requests", function: "httpc:handle_answer/3", exited: 80, isBad: true},
 		{name: "HTTP requests are retried", function: "httpc:handle_answer/3", isBad: true},
 		{name: "requests give up after a few attempts", function: "prim_inet:connect0/4", stayed: 20, exited: 50, isBad: true},
 		{name: "long-lived processes await one task after another", function: "Elixir.Task:await_receive/3"},
