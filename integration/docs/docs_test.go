@@ -54,7 +54,6 @@ var testedElsewhere = map[string]string{
 
 // notRun lists the commands that this test can't run. Each key is a command prefix, and its value is the reason.
 var notRun = map[string]string{
-	"make ":                            "make demo is integration/demo, and the others are tests",
 	"go run ./examples/geo":            "TestReadme builds and runs it",
 	"GONODE_TEST=":                     "a test that takes minutes",
 	"mix gonode.gen ":                  "needs a Mix project, which integration/run has",
