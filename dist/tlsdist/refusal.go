@@ -19,7 +19,8 @@ var misplaced = map[string]map[gen.Atom]int{
 	"server": {"server_name_indication": 26, "customize_hostname_check": 26},
 }
 
-// needsTLS12 lists the options that Erlang rejects if only TLS 1.3 is allowed. Its values are like those of misplaced.
+// needsTLS12 lists the options that Erlang rejects if only TLS 1.3 is allowed. Each value is the first OTP release that is
+// known to reject the option, or 0 if all supported releases do.
 var needsTLS12 = map[gen.Atom]int{
 	"secure_renegotiate": 0, "client_renegotiation": 0, "reuse_sessions": 0, "reuse_session": 0,
 	"dh": 29, "dhfile": 29,
