@@ -71,13 +71,39 @@ func TestFailureIsReportedWhileApplicationsAreStopping(t *testing.T) {
 					end), ok`, hung)
 				harness.Eventually(t, "the failure is known", func() bool {
 					found, _, _ := s.Cluster()
-					return slices.ContainsFunc(found.Nodes, func(n health.Node) bool { return n.Ending == health.GaveUp })
+					return slices.ContainsFunc(found.Nodes, func(n health.Node) bool { return n.Failing })
 				})
 				shop.Kill()
 				require.Equal(t, health.GaveUp, awaitEnding(t, s))
 			})
 		})
 	}
+}
+
+// A failed node stays connected for as long as one of its applications takes to stop, and its requests fail meanwhile.
+func TestErrorsAreCountedOnFailedNodeThatHangs(t *testing.T) {
+	needs.Long(t)
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
+		if c.Release < "27" {
+			return // gonode can't count logged errors before OTP 27
+		}
+		shop := c.Beam("shop")
+		s := surveyStoppingNode(c, shop)
+		harness.Eval(t, shop, "ok", `First = gonode_stopping:watcher(plugin),
+			Fail = fun Fail() -> logger:error("a request has failed"), timer:sleep(50), Fail() end,
+			spawn(fun() ->
+				erlang:suspend_process(whereis(library)),
+				exit(whereis(plugin), kill),
+				gonode_stopping:await_next_watcher(First),
+				Fail()
+			end), ok`)
+		harness.Eventually(t, "the errors are reported", func() bool {
+			found, _, _ := s.Cluster()
+			return slices.ContainsFunc(health.Find(found), func(p health.Problem) bool { return p.Kind == health.KindErrors })
+		})
+		shop.Kill()
+		require.Equal(t, health.GaveUp, awaitEnding(t, s))
+	})
 }
 
 // surveyStoppingNode starts the applications of gonode_stopping.erl on shop, and surveys it until the test ends.

@@ -79,6 +79,10 @@ type Node struct {
 	Temporary bool   `json:"guest,omitempty"`  // the node is a shell or a script
 	Ending    Ending `json:"ending,omitempty"` // empty unless it is shutting down
 
+	// Failing is set once a permanent application has failed. Unlike Ending, it suspends no check, because the node stays for
+	// as long as its other applications take to stop.
+	Failing bool `json:"-"`
+
 	Since  time.Time `json:"since,omitzero"` // when it connected; zero if unknown
 	Sees   []string  `json:"sees,omitempty"` // the visible nodes that it is connected to
 	SeenAt time.Time `json:"-"`              // when Sees was requested, by our clock

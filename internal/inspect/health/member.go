@@ -90,10 +90,14 @@ func (m *member) leave(now time.Time) (isCrash bool) {
 	if m.visitor && m.standsInFor != nil { // it leaves fewer nodes behind than the application had
 		m.takePlaceOf(m.standsInFor)
 	}
-	if m.node.Ending == GaveUp { // a job doesn't end like this
+	ending := m.node.Ending
+	if m.node.Failing {
+		ending = GaveUp
+	}
+	if ending == GaveUp { // a job doesn't end like this
 		m.visitor = false
 	}
-	m.departure = departure{left: now, ending: m.node.Ending, wasListed: m.listed, excused: m.visitor}
+	m.departure = departure{left: now, ending: ending, wasListed: m.listed, excused: m.visitor}
 	if m.ending == Stopped {
 		return false
 	}

@@ -1,7 +1,8 @@
 %% Sets up the monitors that tell watch.erl when an application, the node or gonode stops.
 %%
 %% Input:   Masters - the application masters, most recently started first
-%% Defines: Client, MonitorShutdown, MonitorRemaining, MeaningOfExit, UnlessTerminating
+%% Input:   IsFailureKnown - whether gonode already knows that the node is failing
+%% Defines: Client, MonitorShutdown, MonitorRemaining, MeaningOfExit, UnlessFailing
 %% Cost:    Up to three monitors, and a helper process that wakes up every 5 seconds.
 
 %% If gonode is connected directly, this process exits when gonode does.
@@ -62,14 +63,16 @@ MonitorShutdown = fun() ->
     MonitorMasters(Masters)
 end,
 
-%% Returns Outcome, or how the node ends if the application controller is terminating. OTP 29 may
-%% disconnect too soon for a later reply. init is read last, in case init:stop/0 is called meanwhile.
-UnlessTerminating = fun(Outcome) ->
+%% Returns failing instead of Outcome if a failed application has made the application controller
+%% terminate, and gonode doesn't know that yet. OTP 29 may disconnect too soon for a later reply.
+%% init is read last, in case init:stop/0 is called meanwhile.
+UnlessFailing = fun(Outcome) ->
     {_, Stack} = process_info(whereis(application_controller), current_stacktrace),
-    case {[Frame || {application_controller, terminate, _, _} = Frame <- Stack], init:get_status()} of
-        {[], _} -> Outcome;
-        {_, {stopping, _}} -> stopped;
-        _ -> gave_up
+    IsTerminating = [] =/= [Frame || {application_controller, terminate, _, _} = Frame <- Stack],
+    {Status, _} = init:get_status(),
+    case IsTerminating andalso Status =/= stopping andalso not IsFailureKnown of
+        true -> failing;
+        false -> Outcome
     end
 end,
 
@@ -81,6 +84,6 @@ MeaningOfExit = fun(Process) ->
     case {init:get_status(), Process} of
         {{stopping, _}, _} -> stopped;
         {{started, _}, {kernel_safe_sup, _}} -> gave_up;
-        _ -> UnlessTerminating(changed)
+        _ -> UnlessFailing(changed)
     end
 end,

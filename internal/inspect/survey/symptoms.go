@@ -110,14 +110,15 @@ func watch(ctx context.Context, s *Survey, n member) (store func(*member), err e
 		found.windows = 1
 	}
 	variables := map[string]any{
-		"Trace":         !s.cfg.NoTrace,
-		"Window":        found.window.Milliseconds(),
-		"Windows":       found.windows,
-		"Most":          health.MaxErrors,
-		"Masters":       n.masters,
-		"IsChangeKnown": n.lostMaster,
-		"IsUrgent":      isFirst,
-		"Rest":          program("errors"),
+		"Trace":          !s.cfg.NoTrace,
+		"Window":         found.window.Milliseconds(),
+		"Windows":        found.windows,
+		"Most":           health.MaxErrors,
+		"Masters":        n.masters,
+		"IsChangeKnown":  n.lostMaster,
+		"IsFailureKnown": n.Failing,
+		"IsUrgent":       isFirst,
+		"Rest":           program("errors"),
 	}
 	found.begin = time.Now()
 	err = s.evaluate(ctx, n.Name, found.window*time.Duration(found.windows), program("watch"), variables, &found.reply)
@@ -152,6 +153,9 @@ func (r *watchResult) store(n *member) {
 	switch r.reply.Outcome {
 	case health.Stopped, health.GaveUp:
 		n.Ending = r.reply.Outcome
+	case "failing":
+		n.Failing = true
+		fallthrough
 	case "changed":
 		n.lostMaster = true
 		n.rescan = true

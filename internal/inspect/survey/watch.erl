@@ -8,10 +8,10 @@
 %% Input:   IsChangeKnown - whether gonode already knows that some of the Masters have exited
 %% Input:   Rest - the program errors.erl
 %% Uses:    trace.erl - StartTrace
-%% Uses:    shutdown.erl - Client, MonitorShutdown, MonitorRemaining, MeaningOfExit, UnlessTerminating
+%% Uses:    shutdown.erl - Client, MonitorShutdown, MonitorRemaining, MeaningOfExit, UnlessFailing
 %% Uses:    evaluate.erl - Evaluate
-%% Result:  A health.Errors, the outcome (running, changed, stopped or gave_up), and the reason
-%%          why errors weren't counted, if any.
+%% Result:  A health.Errors, the outcome (running, changed, failing, stopped or gave_up), and the
+%%          reason why errors weren't counted, if any.
 %% Cost:    That of trace.erl and shutdown.erl. This process runs at high priority, and stops the
 %%          trace after Most errors.
 %%
@@ -129,17 +129,17 @@ Loop = fun Loop(WindowsLeft, {Count, _, Examples} = Tally) ->
                     {Ending, Count, []}
             end;
         recheck ->
-            case UnlessTerminating(running) of
+            case UnlessFailing(running) of
                 running -> Loop(WindowsLeft, Tally);
-                Ending -> {Ending, Count, []}
+                failing -> {failing, Count, []}
             end;
         changed ->
-            {UnlessTerminating(changed), Count, Examples};
+            {UnlessFailing(changed), Count, Examples};
         window when WindowsLeft > 1, Count =:= 0 ->
             BeginWindow(),
             Loop(WindowsLeft - 1, {0, [], []});
         window ->
-            {UnlessTerminating(running), Count, Examples}
+            {running, Count, Examples}
     end
 end,
 
@@ -159,7 +159,7 @@ end,
 %% A node that is shutting down may close its connections within milliseconds, so nothing must
 %% delay the reply.
 CleanUp = fun
-    (Outcome) when Outcome =:= stopped; Outcome =:= gave_up ->
+    (Outcome) when Outcome =:= failing; Outcome =:= stopped; Outcome =:= gave_up ->
         ok;
     (_) ->
         StopTrace(),
