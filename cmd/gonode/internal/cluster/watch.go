@@ -294,10 +294,16 @@ func (f *watchFlags) awaitDaemon(ctx context.Context, a *cli.App) (*daemon, erro
 	defer a.Busy("waiting for gonode run")()
 	waiting, cancel := context.WithTimeout(ctx, cmp.Or(f.duration, responseTime))
 	defer cancel()
+	var previous error
 	for {
 		d, err := f.find(a)
 		if err == nil {
-			if _, err = d.members(waiting); cli.ExitCode(err) != cli.ExitUnreachable {
+			_, err = d.members(waiting)
+			hasPeriodEnded := f.duration > 0 && cli.ExitCode(err) == cli.ExitTimeout
+			if hasPeriodEnded && previous != nil { // follow would take that for the normal end
+				return nil, previous
+			}
+			if cli.ExitCode(err) != cli.ExitUnreachable {
 				return d, nil // follow reports any other error
 			}
 			err = fmt.Errorf("ask %s: %w", d, err)
@@ -305,6 +311,7 @@ func (f *watchFlags) awaitDaemon(ctx context.Context, a *cli.App) (*daemon, erro
 		if isPermanent(err) || !pace.Sleep(waiting, pollTime) {
 			return nil, err
 		}
+		previous = err
 	}
 }
 

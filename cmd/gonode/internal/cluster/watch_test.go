@@ -1,6 +1,10 @@
 package cluster
 
 import (
+	"context"
+	"io"
+	"net"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/events"
+	"gonode/internal/cli"
 	"gonode/internal/format/eventjson"
 )
 
@@ -83,4 +88,24 @@ func TestMemberThatLeavesDuringRestartIsDownInTheEnd(t *testing.T) {
 			require.Equal(t, rejoinTime, time.Since(restarted), text)
 		})
 	}
+}
+
+// The period of --for can end during a request, because it is often a multiple of pollTime.
+func TestWatchFailsIfPeriodEndsWhileItLooksForDaemon(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &watchFlags{duration: time.Second}
+		ctx, cancel := context.WithTimeout(t.Context(), f.duration)
+		defer cancel()
+		lastAttempt := time.Now().Add(f.duration - pollTime)
+		f.daemon = newDaemon("unix", "a.sock")
+		f.daemon.transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
+			if !time.Now().Before(lastAttempt) {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			return nil, &net.OpError{Op: "dial", Err: syscall.ENOENT}
+		}
+		err := f.run(ctx, &cli.App{Stdout: io.Discard, Log: cli.LogQueue{To: io.Discard}}, nil)
+		require.Equal(t, cli.ExitUnreachable, cli.ExitCode(err))
+	})
 }
