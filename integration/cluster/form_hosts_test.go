@@ -37,6 +37,9 @@ var (
 		"or probes, which is the same after each pair has connected for a moment")
 )
 
+// isBaseline reports whether the Erlang nodes connect by themselves, without a Go node.
+func isBaseline() bool { return *formBy == "nodes" || *formBy == "probes" }
+
 // formHosts is a set of hosts that run Erlang nodes, plus one host with a Go node that forms them into a cluster. The
 // Erlang nodes are called a to z, and then n26, n27 and so on. They record their nodedowns.
 type formHosts struct {
@@ -266,7 +269,7 @@ func TestFormPartition(t *testing.T) {
 		awaitNames(t, h.nodes)
 		lost := h.forgetDowns()
 		t.Logf("connections lost until then: %d", lost)
-		if *formBy == "" || *formBy == "go" {
+		if !isBaseline() {
 			require.Zero(t, lost)
 			harness.EvalWithin(t, h.nodes[0], strconv.Itoa(*formTickTime), "rpc:call('g@%s', net_kernel, get_net_ticktime, [])",
 				h.address(5)) // the Go node must adopt the tick time, or gonode doctor would report a mismatch

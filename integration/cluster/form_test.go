@@ -54,6 +54,9 @@ func downs(t *testing.T, b *beam.Node) string {
 // awaitNames waits until each node knows the global names that recordDowns has registered on its peers.
 func awaitNames(t *testing.T, nodes []*beam.Node) {
 	t.Helper()
+	if isBaseline() { // Erlang alone can lose names, which must not end a measurement
+		return
+	}
 	for _, b := range nodes {
 		harness.EvalWithin(t, b, "[]", "gonode_test:unknown_names()")
 	}
