@@ -149,27 +149,25 @@ func groups(t *testing.T, nodes []*beam.Node) string {
 func TestFormSkipsExcludedNodes(t *testing.T) {
 	needs.Long(t)
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
-		nodes := []*beam.Node{c.Beam("a"), c.Beam("b"), c.Beam("c")}
+		// With the default settings, global's own messages can undo a disconnect. Here, only the Go node can.
+		passive := func(o *beam.Options) {
+			o.Args = []string{"-kernel", "dist_auto_connect", "never", "-kernel", "prevent_overlapping_partitions", "false"}
+		}
+		nodes := []*beam.Node{c.Beam("a", passive), c.Beam("b", passive), c.Beam("c", passive)}
 		var cfg node.Config
 		g := c.GoNode("g", forming(named("a", "b", "c")...), func(started *node.Config) { cfg = *started })
 		awaitMesh(t, nodes)
+		for _, b := range nodes {
+			harness.Eval(t, b, "ok", "global:sync()") // waits for the end of the join, which holds global's lock
+		}
 		change := func(exclude string) {
 			cfg.Topologies[0].Exclude = exclude
 			require.NoError(t, g.Discovery().Reconfigure(cfg.Topologies, 0, 0))
 		}
 		change("x@*, c@*")
-		for attempt := 1; ; attempt++ { // global's pending messages may reconnect the nodes
-			for _, other := range []string{"a", "b"} {
-				nodes[2].Eval(t, "erlang:disconnect_node('"+other+"@127.0.0.1')") // global may have done so already
-			}
-			harness.EvalWithin(t, nodes[2], "[]", "nodes()")
-			time.Sleep(3 * time.Second)
-			sees := nodes[2].Eval(t, "nodes()")
-			if sees == "[]" {
-				break
-			}
-			require.Less(t, attempt, 4, "somebody connects c again and again: it sees %s", sees)
-		}
+		harness.Eval(t, nodes[2], "[true,true]", "[erlang:disconnect_node(N) || N <- nodes()]")
+		time.Sleep(3 * time.Second) // time for the Go node to act
+		require.Equal(t, "a+b c", groups(t, nodes))
 		change("")
 		awaitMesh(t, nodes)
 	})
