@@ -84,8 +84,13 @@ func callersTimeOut(t *testing.T, c *harness.Cluster, prom *prometheus) {
 	c.Gonode("run --name pager@127.0.0.1 --strategy local-epmd --http unix:" + httpSocket(c, "pager") + pager.flag())
 	prom.scrape(c, "pager")
 
-	harness.Eval(t, shop, "20", `length([spawn(fun Call() -> catch gen_server:call({stock, 'stock@127.0.0.1'}, 1), timer:sleep(250), Call() end)
-		|| _ <- lists:seq(1, 20), timer:sleep(250) =:= ok])`)
+	// Only three callers go on after the repair. It releases all of them at once, so a sample could otherwise find all of them
+	// in their next call, and repeat the warning; see the limits of package survey.
+	harness.Eval(t, shop, "20", `length([spawn(fun Call() ->
+		case catch gen_server:call({stock, 'stock@127.0.0.1'}, 1) of
+			0 when I > 3 -> done;
+			_ -> timer:sleep(250), Call()
+		end end) || I <- lists:seq(1, 20), timer:sleep(250) =:= ok])`)
 	const alert = "GonodeServiceProblem: Callers give up waiting for service stock on stock@127.0.0.1"
 	prom.fires(t, alert)
 	repair()
