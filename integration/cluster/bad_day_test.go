@@ -84,8 +84,8 @@ func callersTimeOut(t *testing.T, c *harness.Cluster, prom *prometheus) {
 	c.Gonode("run --name pager@127.0.0.1 --strategy local-epmd --http unix:" + httpSocket(c, "pager") + pager.flag())
 	prom.scrape(c, "pager")
 
-	// Only three callers go on after the repair. It releases all of them at once, so a sample could otherwise find all of them
-	// in their next call, and repeat the warning; see the limits of package survey.
+	// The repair puts the callers in lockstep, so only three of them keep calling afterwards. Otherwise, a sample could find
+	// all twenty in a call, and the warning would return; see the limits of package survey.
 	harness.Eval(t, shop, "20", `length([spawn(fun Call() ->
 		case catch gen_server:call({stock, 'stock@127.0.0.1'}, 1) of
 			0 when I > 3 -> done;
