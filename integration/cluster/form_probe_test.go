@@ -70,6 +70,6 @@ func TestProbeClosesConnectionThatIsInUse(t *testing.T) {
 			gonode_test:wait(fun() -> process_info(Caller, current_function) =:= {current_function, {gen, do_call, 4}} end),
 			Leave(B),
 			gonode_test:wait(fun() -> nodes(hidden) =:= [] end), %% the socket closes just after its owner has exited
-			nodes(connected)`, harness.ReadFile(t, "strategy/form/visit.erl"))
+			nodes(connected)`, harness.ReadFile(t, "internal/otp/evaluate/await.erl")+harness.ReadFile(t, "strategy/form/visit.erl"))
 	})
 }

@@ -201,7 +201,7 @@ func TestFormWithSeveralGoNodes(t *testing.T) {
 // would stay connected forever.
 func TestOverlappingProbesLeaveNoConnection(t *testing.T) {
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
-		visit := harness.ReadFile(t, "strategy/form/visit.erl")
+		visit := harness.ReadFile(t, "internal/otp/evaluate/await.erl") + harness.ReadFile(t, "strategy/form/visit.erl")
 		a := c.Beam("a")
 		c.Beam("b")
 		harness.Eval(t, a, "{['b@127.0.0.1'],[]}", `B = 'b@127.0.0.1', true = net_kernel:hidden_connect_node(B),

@@ -12,7 +12,8 @@ import (
 // also exit as soon as the Go node disconnects. Otherwise, its processes would accumulate on the Erlang node.
 func TestFormWatcherExitsOnTimeoutOrDisconnect(t *testing.T) {
 	needs.Long(t)
-	program := harness.ReadFile(t, "internal/otp/evaluate/kernel.erl") + harness.ReadFile(t, "strategy/form/watch.erl")
+	program := harness.ReadFile(t, "internal/otp/evaluate/kernel.erl") + harness.ReadFile(t, "internal/otp/evaluate/await.erl") +
+		harness.ReadFile(t, "strategy/form/watch.erl")
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		a := c.Beam("a")
 		c.Beam("b")

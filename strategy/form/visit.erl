@@ -3,6 +3,7 @@
 %% The application may have begun to use the connection. It has to close nevertheless, because it
 %% can't become visible, and would keep the two nodes from joining.
 %%
+%% Uses:    await.erl - Await
 %% Defines: Leave
 %% Cost:    A few calls to net_kernel, and a wait of up to a second for the connection to close.
 
@@ -22,11 +23,12 @@ end,
 Disconnect = fun(Owner) ->
     Monitor = monitor(process, Owner),
     Owner ! {whereis(net_kernel), disconnect},
-    receive
-        {'DOWN', Monitor, _, _, _} -> ok
-    after 1000 ->
-        ok
-    end,
+    Await(1000, fun(Expired) ->
+        receive
+            {'DOWN', Monitor, _, _, _} -> ok;
+            Expired -> Expired
+        end
+    end),
     %% This is a synchronous call, so net_kernel has removed the connection when it returns.
     net_kernel:get_net_ticktime()
 end,

@@ -6,15 +6,23 @@
 %% Input:   Version - the version in the last response, or 0
 %% Input:   Limit - the longest wait, in milliseconds
 %% Uses:    kernel.erl - ConnectAll, Strict, TickTime
+%% Uses:    await.erl - Await
 %% Result:  A form.View.
 %% Cost:    One waiting process.
 
 VersionOf = fun(Nodes) -> erlang:phash2(lists:sort(Nodes), 1 bsl 32) + 1 end,
 
+ReceiveEvent = fun(Expired) ->
+    receive
+        {_, _} = Event -> Event;
+        Expired -> Expired
+    end
+end,
+
 %% Returns the nodeup or nodedown message that has ended the wait in a list, or else [].
 AwaitChange = fun() ->
-    case VersionOf(nodes()) of
-        Version -> receive {Event, Node} -> [{Event, Node}] after Limit -> [] end;
+    case VersionOf(nodes()) =:= Version andalso Await(Limit, ReceiveEvent) of
+        {ok, Event} -> [Event];
         _ -> []
     end
 end,

@@ -3,8 +3,18 @@
 %%
 %% Uses:    reasons.erl - Shape
 %% Uses:    budget.erl - LimitHeap
+%% Uses:    await.erl - Await
 %% Defines: RunQueries
 %% Cost:    One process for each query, which is killed at the timeout or the memory limit.
+
+AwaitDown = fun(Monitor, Timeout) ->
+    Await(Timeout, fun(Expired) ->
+        receive
+            {'DOWN', Monitor, _, _, _} = Down -> Down;
+            Expired -> Expired
+        end
+    end)
+end,
 
 %% Queries run one after the other unless one is slow, so that they don't show up as load.
 StartQuery = fun({Query, Function}) ->
@@ -13,25 +23,24 @@ StartQuery = fun({Query, Function}) ->
         LimitHeap(),
         exit(try {ok, Function()} catch _:Reason -> {error, Reason} end)
     end),
-    receive
-        {'DOWN', Monitor, _, _, _} = Down -> self() ! Down
-    after 200 ->
-        slow
+    case AwaitDown(Monitor, 200) of
+        {ok, Down} -> self() ! Down;
+        timeout -> slow
     end,
     {Query, Pid, Monitor}
 end,
 
 AwaitQuery = fun({Query, Pid, Monitor}, Deadline) ->
-    receive
-        {'DOWN', Monitor, _, _, {ok, Fields}} ->
+    case AwaitDown(Monitor, max(0, Deadline - erlang:monotonic_time(millisecond))) of
+        {ok, {'DOWN', _, _, _, {ok, Fields}}} ->
             Fields;
-        {'DOWN', Monitor, _, _, killed} ->
+        {ok, {'DOWN', _, _, _, killed}} ->
             {Query, <<"the query needs too much of the node's memory">>};
-        {'DOWN', Monitor, _, _, Reason} ->
-            {Query, iolist_to_binary(["the query ended with ", Shape(Reason, 0)])}
-    after max(0, Deadline - erlang:monotonic_time(millisecond)) ->
-        exit(Pid, kill),
-        {Query, <<"the query timed out">>}
+        {ok, {'DOWN', _, _, _, Reason}} ->
+            {Query, iolist_to_binary(["the query ended with ", Shape(Reason, 0)])};
+        timeout ->
+            exit(Pid, kill),
+            {Query, <<"the query timed out">>}
     end
 end,
 

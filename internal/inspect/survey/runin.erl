@@ -1,6 +1,7 @@
 %% Reads the state of an OTP process inside that process. sys:get_state/1 would copy the state, and
 %% the copy would lose its sharing.
 %%
+%% Uses:    await.erl - Await
 %% Defines: StartIn, RunIn, Nobody
 %% Cost:    A call sends one system message, and the process then runs the given function.
 
@@ -25,9 +26,10 @@ end,
 RunIn = fun(Pid, Read, Timeout) ->
     Ref = make_ref(),
     StartIn(Pid, Read, Ref),
-    receive
-        {Ref, Result} -> {ok, Result}
-    after Timeout ->
-        timeout
-    end
+    Await(Timeout, fun(Expired) ->
+        receive
+            {Ref, Result} -> Result;
+            Expired -> Expired
+        end
+    end)
 end,

@@ -2,6 +2,7 @@
 %%
 %% Input:   Masters - the application masters, most recently started first
 %% Input:   IsFailureKnown - whether gonode already knows that the node is failing
+%% Uses:    await.erl - Await
 %% Defines: Client, MonitorShutdown, MonitorRemaining, MeaningOfExit, UnlessFailing
 %% Cost:    Up to three monitors, and a helper process that wakes up every 5 seconds.
 
@@ -16,9 +17,10 @@ end,
 
 %% Returns when an application master has died, or when a message arrives.
 PollMasters = fun PollMasters(Watched) ->
-    case lists:all(fun erlang:is_process_alive/1, Watched) of
-        true -> receive _ -> ok after 5000 -> PollMasters(Watched) end;
-        false -> ok
+    ReceiveAny = fun(_) -> receive Message -> Message end end,
+    case lists:all(fun erlang:is_process_alive/1, Watched) andalso Await(5000, ReceiveAny) of
+        timeout -> PollMasters(Watched);
+        _ -> ok
     end
 end,
 

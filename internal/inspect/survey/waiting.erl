@@ -12,6 +12,7 @@
 %% Uses:    stacks.erl - GroupByStack
 %% Uses:    calls.erl - IsProcess, Chain
 %% Uses:    groups.erl - FindGroups, Recheck
+%% Uses:    await.erl - Await
 %% Result:  A health.Sample, and whether it is complete.
 %% Cost:    That of groups.erl, a chain for each of ten mailboxes and each target, and up to 1,000
 %%          stacks of new processes. It sleeps for Hold if it finds a group or a suspended process.
@@ -108,7 +109,7 @@ end,
 %% timer:sleep/1 would make this process look like a waiting one to other Go nodes.
 Pause = fun
     ([], []) -> ok;
-    (_, _) -> receive after Hold -> ok end
+    (_, _) -> Await(Hold, fun(Expired) -> receive Expired -> Expired end end)
 end,
 
 Main = fun() ->

@@ -16,6 +16,8 @@
 // The node evaluates each used file once, before the files that use it. A file sees only the variables in its Input and
 // Uses entries. TestEmbeddedProgramsMatchTheirHeaders checks that with erl_lint.
 //
+// A receive that needs a timeout must use Await instead of after; see await.erl.
+//
 // The interpreter's time for an expression grows with the square of the number of variables in scope. So files are short,
 // and longer programs do their work in funs, which keep only the variables that they use.
 package evaluate

@@ -6,6 +6,7 @@
 %% only after a second, so several short attempts notice earlier than a long one that the network
 %% works again. A failure is {Step, Reason}, where Step is address, epmd or port.
 %%
+%% Uses:    await.erl - Await
 %% Defines: Within, Find, Reach
 %% Cost:    A call resolves a name. Each attempt queries epmd, or opens one TCP connection. If
 %%          epmd returns no port, two more connections to it find out why.
@@ -19,12 +20,19 @@ Within = fun(Timeout, Function) ->
     {Pid, Monitor} = spawn_monitor(fun() ->
         exit({value, try Function() catch _:Reason -> {error, Reason} end})
     end),
-    receive
-        {'DOWN', Monitor, process, Pid, {value, Value}} -> Value
-    after Timeout ->
-        erlang:demonitor(Monitor, [flush]),
-        exit(Pid, kill),
-        timeout
+    ReceiveValue = fun(Expired) ->
+        receive
+            {'DOWN', Monitor, process, Pid, {value, Value}} -> Value;
+            Expired -> Expired
+        end
+    end,
+    case Await(Timeout, ReceiveValue) of
+        {ok, Result} ->
+            Result;
+        timeout ->
+            erlang:demonitor(Monitor, [flush]),
+            exit(Pid, kill),
+            timeout
     end
 end,
 

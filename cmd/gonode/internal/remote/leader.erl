@@ -4,6 +4,7 @@
 %%
 %% Input:   Session - a process of the command, which exits when the command stops waiting for the code.
 %%                    It exits normally only after Ctrl-C.
+%% Uses:    await.erl - Await
 %% Defines: Apply
 %% Cost:    One process, and a filter of the logger while the command runs. If the code may have spawned
 %%          a process, the leader finally reads the group leader of every process, which takes seconds on
@@ -29,11 +30,13 @@ end,
 %% The logger may be stuck, so other processes wait for it.
 AddFilter = fun(Leader) ->
     {_, Ref} = spawn_monitor(logger, add_primary_filter, [Filter, {ForwardLog, Leader}]),
-    receive
-        {'DOWN', Ref, _, _, _} -> ok
-    after 1000 ->
-        demonitor(Ref, [flush])
-    end
+    Await(1000, fun(Expired) ->
+        receive
+            {'DOWN', Ref, _, _, _} -> ok;
+            Expired -> Expired
+        end
+    end),
+    demonitor(Ref, [flush])
 end,
 RemoveFilter = fun() -> spawn(logger, remove_primary_filter, [Filter]) end,
 
@@ -103,40 +106,42 @@ WithoutCommand = fun
         Phase
 end,
 
+ReceiveAny = fun(_) -> receive Message -> Message end end,
+
 %% The phase is alone until the code has spawned a process. It is then has_spawned until the code returns,
 %% returned until the command is gone, and over.
 Lead = fun Lead(Caller, Phase, Output, Pending) ->
-    receive
-        {io_request, _, _, _} = Message ->
+    case Await(TimeToLive(Phase, Pending), ReceiveAny) of
+        {ok, {io_request, _, _, _} = Message} ->
             Lead(Caller, Phase, Output, Forward(Message, Output, Pending));
-        {io_reply, Key, Reply} when is_map_key(Key, Pending) ->
+        {ok, {io_reply, Key, Reply}} when is_map_key(Key, Pending) ->
             {{io_request, From, ReplyAs, _}, Rest} = maps:take(Key, Pending),
             From ! {io_reply, ReplyAs, Reply},
             Lead(Caller, Phase, Output, Rest);
-        {trace, Caller, spawn, _, _} when Phase =:= alone ->
+        {ok, {trace, Caller, spawn, _, _}} when Phase =:= alone ->
             try erlang:trace(Caller, false, [procs]) catch error:badarg -> exited end,
             Lead(Caller, has_spawned, Output, Pending);
-        {'DOWN', _, _, Session, normal} when Output =:= Command ->
+        {ok, {'DOWN', _, _, Session, normal}} when Output =:= Command ->
             RemoveFilter(),
             Lead(Caller, WithoutCommand(Phase), undefined, Redirect(Pending, undefined));
-        {'DOWN', _, _, Session, _} when Output =:= Command ->
+        {ok, {'DOWN', _, _, Session, _}} when Output =:= Command ->
             RemoveFilter(),
             Console = whereis(user),
             Redirected = Redirect(Pending, Console),
             Lead(Caller, WithoutCommand(Phase), Console, Redirected);
-        {'DOWN', _, _, Caller, _} ->
+        {ok, {'DOWN', _, _, Caller, _}} ->
             erlang:trace_delivered(Caller),
             Lead(Caller, Phase, Output, Pending);
-        {trace_delivered, Caller, _} when Phase =:= alone ->
+        {ok, {trace_delivered, Caller, _}} when Phase =:= alone ->
             Output =:= Command andalso RemoveFilter();
-        {trace_delivered, Caller, _} when Output =:= Command ->
+        {ok, {trace_delivered, Caller, _}} when Output =:= Command ->
             Lead(Caller, returned, Output, Pending);
-        {trace_delivered, Caller, _} ->
+        {ok, {trace_delivered, Caller, _}} ->
             Lead(Caller, WithoutCommand(returned), Output, Pending);
-        _ ->
-            Lead(Caller, Phase, Output, Pending)
-    after TimeToLive(Phase, Pending) ->
-        ok
+        {ok, _} ->
+            Lead(Caller, Phase, Output, Pending);
+        timeout ->
+            ok
     end
 end,
 
