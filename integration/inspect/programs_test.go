@@ -2,10 +2,16 @@ package inspect
 
 import (
 	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -13,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/integration/harness"
+	"gonode/integration/manual"
 	"gonode/integration/needs"
 	"gonode/internal/otp/evaluate"
 )
@@ -61,16 +68,19 @@ func asFunction(text string) string {
 }
 
 // embeddedPrograms returns the text of each Erlang file of the product, by its path.
-func embeddedPrograms(t *testing.T) map[string]string {
-	programs := make(map[string]string)
+func embeddedPrograms(t *testing.T) map[string]string { return productFiles(t, ".erl") }
+
+// productFiles returns the text of each file of the product that has the given extension, by its path.
+func productFiles(t *testing.T, extension string) map[string]string {
+	files := make(map[string]string)
 	notProduct := []string{"_build", "bin", "deps", "examples", "integration", "testdata"}
 	err := fs.WalkDir(os.DirFS(harness.Root), ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
 		case !entry.IsDir():
-			if path.Ext(name) == ".erl" {
-				programs[name] = harness.ReadFile(t, name)
+			if path.Ext(name) == extension && !strings.HasSuffix(name, "_test.go") {
+				files[name] = harness.ReadFile(t, name)
 			}
 		case name != "." && strings.HasPrefix(entry.Name(), "."), slices.Contains(notProduct, entry.Name()):
 			return fs.SkipDir
@@ -78,7 +88,92 @@ func embeddedPrograms(t *testing.T) map[string]string {
 		return nil
 	})
 	require.NoError(t, err)
-	return programs
+	return files
+}
+
+// findTimeouts is an Erlang expression that parses expressions, and returns the line of each receive whose timeout is
+// neither a literal 0 nor infinity. It also finds such a receive in a syntax tree that is written as a term.
+const findTimeouts = `
+	{ok, Tokens, _} = erl_scan:string(%q),
+	Find = fun
+		Find({'receive', _, Clauses, {integer, _, 0}, Body}) -> Find([Clauses, Body]);
+		Find({'receive', _, Clauses, {atom, _, infinity}, Body}) -> Find([Clauses, Body]);
+		Find({'receive', Line, Clauses, Timeout, Body}) -> [{line, Line} | Find([Clauses, Timeout, Body])];
+		Find({tuple, Line, [{atom, _, 'receive'}, _, _, _, _]}) -> [{line, Line}];
+		Find(Form) when is_tuple(Form) -> Find(tuple_to_list(Form));
+		Find(Forms) when is_list(Forms) -> lists:flatmap(Find, Forms);
+		Find(_) -> []
+	end,
+	case erl_parse:parse_exprs(Tokens) of
+		{ok, Expressions} -> Find(Expressions);
+		{error, _} -> not_erlang_expressions
+	end`
+
+// The timeout of an interpreted receive can crash the VM; see internal/otp/evaluate/await.erl.
+func TestInterpretedCodeHasNoReceiveTimeouts(t *testing.T) {
+	sources := embeddedPrograms(t)
+	maps.Copy(sources, receivesInGoStrings(t))
+	maps.Copy(sources, receivesInManual(t))
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		b := c.Beam("lint")
+		timeoutsIn := func(text string) string {
+			return b.Eval(t, fmt.Sprintf(findTimeouts, strings.TrimRight(text, ",.\n")+"\n."))
+		}
+		for text, want := range map[string]string{
+			"receive a -> ok end, receive after 0 -> ok end, receive after infinity -> ok end": "[]",
+			"try ok after 5 end":                                   "[]",
+			"receive after 5 -> ok end":                            "[{line,1}]",
+			"fun(T) -> [receive a -> ok after T -> ok end] end":    "[{line,1}]",
+			"receive after 0 ->\nreceive after 5 -> ok end end":    "[{line,2}]",
+			"{'receive', 1, [], {integer, 1, 5}, [{atom, 1, ok}]}": "[{line,1}]",
+			"after 5 -> ok end":                                    "not_erlang_expressions",
+		} {
+			require.Equal(t, want, timeoutsIn(text), text)
+		}
+		for name, text := range sources {
+			assert.Equal(t, "[]", timeoutsIn(text), "%s must be complete expressions that use Await for timeouts", name)
+		}
+	})
+}
+
+// mayReceive matches text that may be a part of a receive expression, or its syntax tree.
+var mayReceive = regexp.MustCompile(`(?s)\b(receive|after)\b.*->|'receive'`)
+
+// receivesInGoStrings returns the product's string literals that match mayReceive, by their positions.
+func receivesInGoStrings(t *testing.T) map[string]string {
+	found := make(map[string]string)
+	positions := token.NewFileSet()
+	for name, source := range productFiles(t, ".go") {
+		file, err := parser.ParseFile(positions, name, source, parser.SkipObjectResolution)
+		require.NoError(t, err)
+		for node := range ast.Preorder(file) {
+			literal, ok := node.(*ast.BasicLit)
+			if !ok || literal.Kind != token.STRING {
+				continue
+			}
+			text, err := strconv.Unquote(literal.Value)
+			require.NoError(t, err)
+			if mayReceive.MatchString(text) {
+				found[positions.Position(literal.Pos()).String()] = text
+			}
+		}
+	}
+	require.NotEmpty(t, found, "nodetest has a program in a string")
+	return found
+}
+
+// receivesInManual returns the manual's snippets that match mayReceive. Users run them in a shell, unless they are modules.
+func receivesInManual(t *testing.T) map[string]string {
+	found := make(map[string]string)
+	for name, page := range productFiles(t, ".md") {
+		for i, snippet := range manual.Snippets(page) {
+			isModule := strings.Contains(snippet.Text, "-module(") || strings.Contains(snippet.Text, "defmodule ")
+			if !isModule && mayReceive.MatchString(snippet.Text) {
+				found[fmt.Sprintf("snippet %d of %s", i+1, name)] = snippet.Text
+			}
+		}
+	}
+	return found
 }
 
 // An exit reason may be any term. This one has no atom that could be shown.
