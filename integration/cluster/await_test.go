@@ -24,17 +24,25 @@ func evaluateOnNewNode(t *testing.T, c *harness.Cluster, text string) string {
 	return etf.Format(result)
 }
 
-// The results arrive at about the same time as the timeouts, which crashes the VM if Within uses receive ... after. Each
-// caller finally reports its mailbox, in which no timer may have left a message.
+// The results arrive at about the same time as the timeouts, which crashes the VM if Within uses receive ... after. Other
+// messages precede each result, so that a caller is often preempted while it matches one. The number of callers varies,
+// because the crash depends on the load. No timer may leave a message in a caller's mailbox.
 func TestNodeSurvivesResultsThatRaceTheirTimeouts(t *testing.T) {
 	const program = `%% Uses: reach.erl - Within
-		Race = fun(Round) -> Within(5, fun() -> timer:sleep(3 + Round rem 3) end) end,
 		Caller = fun() ->
-			lists:foreach(Race, lists:seq(1, 100)),
-			exit(process_info(self(), messages))
+			Self = self(),
+			Within(5, fun() ->
+				timer:sleep(erlang:phash2(Self, 5)),
+				lists:zipwith(fun erlang:send/2, lists:duplicate(300, Self), lists:duplicate(300, other))
+			end),
+			{messages, Messages} = process_info(self(), messages),
+			exit({messages, lists:usort(Messages) -- [other]})
 		end,
-		Callers = [spawn_monitor(Caller) || _ <- lists:seq(1, 50)],
-		lists:usort([receive {'DOWN', Monitor, _, _, Reason} -> Reason end || {_, Monitor} <- Callers]).`
+		Race = fun(Count) ->
+			Callers = [spawn_monitor(Caller) || _ <- lists:seq(1, Count)],
+			[receive {'DOWN', Monitor, _, _, Reason} -> Reason end || {_, Monitor} <- Callers]
+		end,
+		lists:usort(lists:flatmap(Race, lists:seq(2, 50, 2))).`
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		require.Equal(t, "[{messages,[]}]", evaluateOnNewNode(t, c, program))
 	})
