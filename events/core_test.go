@@ -189,7 +189,7 @@ func TestServerKeepsDeliveryGuarantees(t *testing.T) {
 		seeds = 5000
 	}
 	exact := 0
-	for seed := range seeds {
+	for _, seed := range testenv.Seeds(t, seeds) {
 		s := &sequence{world: newWorld(), t: t, seed: seed, rand: rand.New(rand.NewPCG(seed, 0))}
 		s.node("b").creation = 1 // the server doesn't trust such a small creation
 		for range 4 {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gonode/internal/testkit/testenv"
 	"gonode/strategy"
 )
 
@@ -25,7 +26,7 @@ const convergeWithin = suspectFor + recentFor + 2*maxBackoff
 // listed node is connected, no other node is awaited, and nothing is left to do. A reload then disconnects no node,
 // and a node is never pruned while the source lists it.
 func TestClusterConverges(t *testing.T) {
-	for seed := range *seeds {
+	for _, seed := range testenv.Seeds(t, *seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			d := newDeployment(t, seed)
 			for range 5 + d.random.IntN(40) {

@@ -2,9 +2,12 @@
 package testenv
 
 import (
+	"cmp"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
+	"testing"
 
 	"go.uber.org/goleak"
 )
@@ -53,4 +56,18 @@ func Asked(name string) bool { return Listed(name) || Listed("all") }
 // Listed reports whether GONODE_TEST lists name itself. It is for choices that "all" doesn't imply.
 func Listed(name string) bool {
 	return slices.Contains(strings.Fields(os.Getenv("GONODE_TEST")), name)
+}
+
+// Seeds returns the seeds for the runs of a random test. The first one is the value of GONODE_TEST_SEED, or 0 if that is unset.
+func Seeds(t testing.TB, count uint64) []uint64 {
+	t.Helper()
+	first, err := strconv.ParseUint(cmp.Or(os.Getenv("GONODE_TEST_SEED"), "0"), 10, 64)
+	if err != nil {
+		t.Fatal("GONODE_TEST_SEED:", err)
+	}
+	seeds := make([]uint64, count)
+	for i := range count {
+		seeds[i] = first + i
+	}
+	return seeds
 }
