@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
+	"os/exec"
 	"testing"
 	"time"
 
@@ -48,5 +49,23 @@ func TestReasonTellsMissingHostFromMissingNode(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, evaluate.Failure{Step: evaluate.StepEPMD, Reason: want}, failure)
 		}
+	})
+}
+
+// A node that has run out of files can neither resolve a name nor query epmd. It can't load the module with the texts of errors either.
+func TestReasonNamesNodeThatHasRunOutOfFiles(t *testing.T) {
+	needs.Hosts(t) // for prlimit
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		withoutMesh := func(o *beam.Options) {
+			o.Args = []string{"-kernel", "dist_auto_connect", "never", "-kernel", "prevent_overlapping_partitions", "false"}
+		}
+		a, _, gateway := c.Beam("a", withoutMesh), c.Beam("b", withoutMesh), c.Beam("gateway", withoutMesh)
+		harness.Eval(t, gateway, "[true,true]", "[net_kernel:connect_node(Node) || Node <- ['a@127.0.0.1', 'b@127.0.0.1']]")
+		a.Eval(t, `[code:ensure_modules_loaded(element(2, application:get_key(App, modules)) -- [erl_posix_msg]) || App <- [kernel, stdlib]]`)
+		limit := exec.Command("prlimit", "--nofile=8:", "--pid", a.Eval(t, "list_to_integer(os:getpid())")) // fewer than are open
+		require.NoError(t, limit.Run())
+
+		const reason = "a@127.0.0.1 can't open a socket: too many open files"
+		c.VerifyDiagnoses(harness.Diagnosis{"a has no files left", "gateway@127.0.0.1", 1, "open_files", reason})
 	})
 }

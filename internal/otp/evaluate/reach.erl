@@ -4,12 +4,12 @@
 %%
 %% The argument Timeouts has the milliseconds for each attempt at a step. A lost packet is repeated
 %% only after a second, so several short attempts notice earlier than a long one that the network
-%% works again. A failure is {Step, Reason}, where Step is address, epmd or port.
+%% works again. A failure is {Step, Reason}, where Step is socket, address, epmd or port.
 %%
 %% Uses:    await.erl - Await
 %% Defines: Within, Find, Reach
-%% Cost:    A call resolves a name. Each attempt queries epmd, or opens one TCP connection. If
-%%          epmd returns no port, two more connections to it find out why.
+%% Cost:    A call opens an unconnected socket, and resolves a name. Each attempt queries epmd, or
+%%          opens one TCP connection. If epmd returns no port, two more connections find out why.
 
 Failure = fun(Step, Format, Arguments) ->
     {Step, unicode:characters_to_binary(io_lib:format(Format, Arguments))}
@@ -105,8 +105,7 @@ FindPort = fun(Name, Host, Address, Timeouts) ->
     end
 end,
 
-%% Returns {found, Host, Family, Address, Port} or a failure.
-Find = fun(Node, Timeouts) ->
+LookUp = fun(Node, Timeouts) ->
     [Name, Host] = string:split(atom_to_list(Node), "@"),
     case Within(net_kernel:connecttime(), fun() -> Resolve(Node, Name, Host) end) of
         {Family, {ok, Address, Port, _}} ->
@@ -118,6 +117,22 @@ Find = fun(Node, Timeouts) ->
             end;
         _ ->
             Failure(address, "~ts has no address", [Host])
+    end
+end,
+
+%% Returns {found, Host, Family, Address, Port} or a failure. On a node that has run out of files,
+%% every step would fail and blame the other host. Such a node can't load a module either, so the
+%% check uses only preloaded ones.
+Find = fun(Node, Timeouts) ->
+    case prim_inet:open(tcp, inet, stream) of
+        {ok, Socket} ->
+            prim_inet:close(Socket),
+            LookUp(Node, Timeouts);
+        {error, Reason} when Reason =:= emfile; Reason =:= enfile ->
+            Name = atom_to_binary(node(), utf8),
+            {socket, <<Name/binary, " can't open a socket: too many open files">>};
+        {error, _} ->
+            LookUp(Node, Timeouts)
     end
 end,
 
