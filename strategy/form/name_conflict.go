@@ -1,6 +1,7 @@
 package form
 
 import (
+	"cmp"
 	"time"
 
 	"gonode/internal/util/bitset"
@@ -28,6 +29,12 @@ type identity struct {
 type predecessor struct {
 	id    int64      // its View.ID
 	peers bitset.Set // the nodes that are still connected to it
+}
+
+// isReplaced reports whether only one of two groups got a response under the predecessor's name, and from another node,
+// although some nodes are still connected to the predecessor. a and b are the identities that the groups have reported.
+func (p predecessor) isReplaced(a, b int64) bool {
+	return !p.peers.Empty() && a != b && cmp.Or(a, b) != p.id
 }
 
 // HostTimedOut reports that the host of a connected node has become unreachable, which lets another node with that name take
@@ -170,6 +177,7 @@ func (rules *Rules) resolveNameConflict(x *groupPair, g, h *group, o *Orders) {
 	wait := firstWait
 	a, b := d.sides[0].id, d.sides[1].id
 	isShared := g.all.Has(n.id) && h.all.Has(n.id)
+	isOutsider := !g.members.Has(n.id) && !h.members.Has(n.id)
 	stalePeers := n.stalePeers().And(g.members.Or(h.members))
 	switch {
 	case a != 0 && b != 0 && a != b:
@@ -179,7 +187,10 @@ func (rules *Rules) resolveNameConflict(x *groupPair, g, h *group, o *Orders) {
 	case a == b && !isShared: // only one group is connected to n
 		x.same.Add(n.id)
 		wait = 0
-	case !g.members.Has(n.id) && !h.members.Has(n.id): // n is in neither group, so it needn't prevent the join
+	case isOutsider && n.predecessor.isReplaced(a, b):
+		// The join would make global connect the new node to members that haven't lost the earlier one. So wait until they
+		// have, or until the new node is a member and can take its place.
+	case isOutsider: // n needn't prevent the join
 		x.harmless.Add(n.id)
 		wait = 0
 	case a == b: // n is connected to both groups, but its view is outdated, so request a new one
