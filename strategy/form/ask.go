@@ -80,7 +80,7 @@ func (a Asker) run(ctx context.Context, q Request, limit time.Duration, result a
 
 // reach checks whether q.From can reach the port of the node in q.To.
 func (a Asker) reach(ctx context.Context, q Request) (Answer, error) {
-	failure, err := evaluate.Reach(ctx, a.on(q.From), q.To[0], reachTime)
+	failure, err := evaluate.Reach(ctx, a.on(q.From), q.To[0], checkTime)
 	if err != nil || failure.Reason != "" {
 		return Answer{Reason: failure.Reason}, err
 	}

@@ -210,7 +210,7 @@ func (d *deployment) requireIdle(rules *Rules) {
 	require.Zero(t, len(rules.failed), "failed")
 	require.Zero(t, len(rules.groupPairs), "groupPairs")
 	require.Zero(t, len(rules.links), "links")
-	require.Zero(t, len(rules.probeResults), "probeResults")
+	require.Zero(t, len(rules.rounds), "rounds")
 	require.Subset(t, append(slices.Clone(d.names), d.job), slices.Collect(maps.Keys(rules.nodes)))
 	for _, n := range rules.nodes {
 		require.True(t, n.busy.Or(n.joining).Or(n.failed).Empty(), "%s has a pair left over", n.Name)

@@ -28,8 +28,14 @@
 //   - No node with a new name joins until a dead member has timed out, because a host that is only cut off looks the same.
 //     If that member returned, a join without it would have cost global names or healthy connections. If the others had been
 //     made to disconnect it, global would disconnect every healthy pair.
-//   - Slow probes are taken for a sign of overload, so only 100 pairs of distant nodes are probed at once. Two groups with
-//     several hundred such pairs between them are never joined, because the first results expire too soon.
+//   - A join rests on probes that are usually up to about 6 seconds old in a small distant cluster, and 15 to 60 seconds with
+//     200 distant nodes. If a pair is blocked in that time, global disconnects healthy nodes.
+//   - If many nodes start at once across regions, they join one after the other. In a simulation with a round trip of 150 ms,
+//     50 nodes take up to 15 seconds, and 100 take 90.
+//   - If the network recovers just long enough for a port to respond, but not for a probe, that looks like a rejection.
+//   - With prevent_overlapping_partitions off on all nodes, a new node connects within seconds even while a dead member times
+//     out, although global still waits. If that member was only paused or cut off, and returns within seconds of the join,
+//     the two can lose each other's global names.
 //   - Healing a partition takes longer if the network failed while global was still synchronizing new connections.
 //   - If two nodes have the same name, their clusters are kept separate.
 //   - Each pair is connected explicitly, so nodes may set dist_auto_connect to never or once.
@@ -82,11 +88,12 @@ type Request struct {
 	Version int64 // for Watch: the version of the last View, or zero to get an answer immediately
 	Patient bool  // for Probe: wait for all nodes in To, including slow ones
 
-	watch   int           // for Watch: the sequence number of the request
-	at      time.Time     // for Probe: when it was requested
-	slack   time.Duration // for Probe: added to probeTime
-	orReach bool          // for Identify: if the node doesn't respond, return the result of Reach instead
-	groups  *groupPair    // the two groups that the request is about; may be nil
+	watch       int           // for Watch: the sequence number of the request
+	at          time.Time     // for Probe: when it was requested
+	atMinWindow bool          // for Probe: Rules.window was at its minimum when it was requested
+	slack       time.Duration // for Probe: added to probeTime
+	orReach     bool          // for Identify: if the node doesn't respond, return the result of Reach instead
+	groups      *groupPair    // the two groups that the request is about; may be nil
 }
 
 // Answer is the result of a Request.

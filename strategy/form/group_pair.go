@@ -39,8 +39,8 @@ type pairState int
 const (
 	pairUnknown pairState = iota
 	pairSplit             // the groups seem unable to reach each other, so only one pair of nodes is tried at a time
-	pairReached           // one pair of nodes has succeeded, so all pairs are probed
-	pairPartial           // some nodes can connect to the other group, and others can't
+	pairReached           // one pair of nodes has passed an attempt, so all pairs are probed
+	pairPartial           // some probes have succeeded, so a failure concerns only its own pair
 )
 
 // keyOf returns the key of two groups in Rules.groupPairs.
@@ -54,10 +54,15 @@ func (x *groupPair) nextJoin() time.Time {
 	return x.joined.Add(min(firstWait<<min(x.joins, 10), maxWait))
 }
 
-// recordJoin counts a join of the groups, and discards what kept them apart.
+// recordJoin counts a join of the groups.
 func (x *groupPair) recordJoin(now time.Time) {
 	x.joins++
 	x.joined = now
+	x.reset()
+}
+
+// reset discards what kept the groups apart.
+func (x *groupPair) reset() {
 	x.state = pairUnknown
 	x.retry = retry{}
 	x.same = nil
@@ -73,9 +78,10 @@ func (x *groupPair) topology() string {
 	return x.shared
 }
 
-// isPartition reports whether enough attempts have failed to report the groups as a partition.
+// isPartition reports whether enough attempts have failed to report the groups as a partition. That remains true while
+// the groups are probed after the network has recovered, which can take many seconds.
 func (x *groupPair) isPartition() bool {
-	return x.state == pairSplit && x.failures >= partitionAttempts && x.tried.Node != ""
+	return x.state != pairUnknown && x.failures >= partitionAttempts && x.tried.Node != ""
 }
 
 // groupPairOf returns the groupPair for g and h, creating it if necessary. h must be at least as large as g.
@@ -95,6 +101,19 @@ func (rules *Rules) groupPairOf(g, h *group, now time.Time) *groupPair {
 		x.joins = 0 // one of the first nodes has reconnected since the last join, so reset the backoff
 	}
 	return x
+}
+
+// resetHealed resets the group pairs that have become one cluster under another key, or without the rules. Otherwise, their
+// next partition would be taken for the outcome of the last probes.
+func (rules *Rules) resetHealed(groups []*group) {
+	for _, x := range rules.groupPairs {
+		if x.state == pairUnknown {
+			continue
+		}
+		if g := groupWith(x.groups[0], groups); g != nil && g.missingPair == nil && g.members.Has(x.groups[1].id) {
+			x.reset()
+		}
+	}
 }
 
 // forgetGroupPairs removes the group pairs that haven't been used for a minute, and updates rules.splits.
@@ -204,7 +223,7 @@ func (rules *Rules) triedOnePair(q Request, to *node, a Answer, now time.Time) {
 		return
 	}
 	if q.Kind == Probe {
-		rules.recordConnectable(from, to, 0, now)
+		rules.handleProbeResult(q, to, a, nil, now)
 	}
 	x.state = pairReached
 	for _, other := range rules.groupPairs { // the network may have recovered, so retry other split groups now

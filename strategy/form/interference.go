@@ -70,7 +70,7 @@ func (rules *Rules) reportDroppedLinks(now time.Time) {
 		}
 	}
 	for _, x := range rules.groupPairs {
-		if x.isPartition() && x.disturbed == "" {
+		if x.state == pairSplit && x.isPartition() && x.disturbed == "" {
 			x.disturbed = rules.reportIfBothDropped(rules.nodes[x.tried.Node], rules.nodes[x.tried.Peer], now)
 		}
 	}

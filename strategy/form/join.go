@@ -1,6 +1,7 @@
 package form
 
 import (
+	"slices"
 	"time"
 
 	"gonode/internal/util/bitset"
@@ -99,11 +100,15 @@ func (rules *Rules) checkJoin(smaller, larger *group, orders *Orders) verdict {
 	larger = larger.without(relation.harmless)
 	result := rules.retryFailedPairs(smaller, larger, orders)
 	if rules.anyConnectable(smaller, larger) {
-		if result == blocked {
+		// Leave pairReached at the first success, or a later failure of other pairs would count as a refusal.
+		if result == blocked || relation.state == pairReached {
 			relation.state = pairPartial
 		}
 	} else if rules.seemSplit(relation, smaller, larger, result) {
 		rules.split(relation, smaller, larger, orders.now)
+	}
+	if relation.state == pairPartial && slices.ContainsFunc(rules.failedBetween(smaller, larger), (*failedPair).isConfirmed) {
+		relation.failures = 0 // the failed pairs are reported instead of a partition
 	}
 	if relation.state == pairSplit {
 		return rules.tryOnePair(relation, smaller, larger, orders)
@@ -161,7 +166,8 @@ func (rules *Rules) failedWith(from *node, others bitset.Set) []*failedPair {
 }
 
 // retryFailedPairs retries the failed pairs between two groups. If either group is strict, any failed pair blocks the join until
-// a probe of that pair succeeds. Otherwise, the groups can be joined, and the failed pairs stay unconnected.
+// a probe of that pair succeeds. Otherwise, the groups can be joined unless every pair has failed, and the failed pairs stay
+// unconnected.
 func (rules *Rules) retryFailedPairs(smaller, larger *group, orders *Orders) verdict {
 	failed := rules.failedBetween(smaller, larger)
 	for _, failure := range failed {
@@ -170,7 +176,7 @@ func (rules *Rules) retryFailedPairs(smaller, larger *group, orders *Orders) ver
 	if len(failed) == 0 {
 		return ready
 	}
-	if smaller.strict || larger.strict {
+	if smaller.strict || larger.strict || rules.allFail(smaller, larger) {
 		return blocked
 	}
 	return ready
@@ -243,6 +249,7 @@ func (rules *Rules) connect(orders *Orders, from *node, to []*node) {
 	for _, peer := range to {
 		from.joining.Add(peer.id)
 		peer.joining.Add(from.id)
+		forgetConnectable(from, peer) // if they disconnect again, the network may have changed
 	}
 	rules.ask(orders, Request{Kind: Connect}, from, to...)
 }
@@ -252,7 +259,7 @@ func (rules *Rules) handleConnectResult(from, to *node, reached bool, err error,
 	if reached {
 		rules.forgetFailure(from, to)
 		if !from.sees.Has(to.id) || !to.sees.Has(from.id) { // wait for both nodes to report the connection
-			rules.links = append(rules.links, expiry{from, to, now.Add(rules.scaled(linkFor))})
+			rules.links = append(rules.links, expiry{nodePair{from, to}, now.Add(rules.scaled(linkFor))})
 			return
 		}
 	}

@@ -11,25 +11,22 @@ const (
 	// checkTime limits the last epmd query before the probe of a single node, and the search for the reason of a failure. It
 	// must cover two round trips. With the 500 ms of the earlier queries and the local node's own round trip, it must stay
 	// below probeValidFor. Otherwise, the other results expire meanwhile, and one blocked pair looks like a partition.
+	//
+	// It also limits each step of Reach. With a shorter limit, a pair that a probe could connect would never get another one.
+	// With a longer limit, a congested link would pass Reach and fail the probe, which looks like a refusal.
 	checkTime = time.Second
-
-	// reachTime limits each step of Reach. It must be at least checkTime, or a pair that a probe could connect never gets
-	// another one. It delays no healing, because the next Reach doesn't wait for the previous one.
-	reachTime = 2 * time.Second
 
 	// probeTime limits the connections of a Probe that isn't Patient. It must not exceed probeValidFor, for the same reason
 	// as checkTime. A pair that needs longer is retried with patientTime.
 	probeTime = 2 * time.Second
 
-	// probeValidFor is how long a successful probe counts. If a pair is blocked within that time, a join makes global
-	// disconnect healthy nodes, so it is as short as probeTime allows.
+	// probeValidFor is how long a round lasts after its latest success, in addition to its baseline. If a pair is blocked
+	// during the round, a join makes global disconnect healthy nodes, so it is as short as probeTime allows.
 	probeValidFor = 2 * time.Second
 
-	// A join needs all results at once, and distant pairs would renew theirs in turns forever. So if a probe reaches all its
-	// targets, its duration is added to the life of its results, up to maxGrace. It is also added to both limits of that
-	// node's next probe, up to maxSlack. On a fast network, that amounts to milliseconds, unless a target was paused.
-	maxGrace = 4 * time.Second // the epmd queries, and a connection with TLS
-	maxSlack = time.Second     // the round trips of TLS
+	// maxSlack limits how much the duration of a node's last complete probe adds to probeTime. It covers the round trips of
+	// TLS in the first probe of a round, which has no baseline yet.
+	maxSlack = time.Second
 
 	perNode     = 20 * time.Millisecond // added to probeTime for each target, and to probeValidFor and linkFor for each node
 	patientTime = 9 * time.Second       // for Connect and a Patient probe; exceeds the default net_setuptime of 7 seconds
@@ -48,7 +45,7 @@ func (q Request) limit() time.Duration {
 	case q.Kind == Probe && !q.Patient:
 		return probeTime + q.slack + time.Duration(len(q.To))*perNode
 	case q.Kind == Reach:
-		return reachTime
+		return checkTime
 	case q.Kind == Identify, q.Kind == Visit:
 		return identifyTime
 	}

@@ -21,7 +21,24 @@ func TestClusterRecoversFromRandomFaults(t *testing.T) {
 	forEachSeed(t, func(t *testing.T, s *scenario) {
 		s.start("t", "n1..n8")
 		s.injectFaults()
+		s.wait(convergeWithin)
 		require.Equal(t, "8*", s.groups(), s.history())
+		require.Zero(t, s.lost, s.history())
+	})
+}
+
+// If the faults are 20 seconds apart, none of them strikes during a join. The same then holds at a distance, where a join
+// rests on older probes, and the cluster is whole as soon as after a single outage.
+func TestClusterRecoversPromptlyFromSeparateFaults(t *testing.T) {
+	forEachSeed(t, func(t *testing.T, s *scenario) {
+		s.minPause = 20 * time.Second
+		if s.choose.IntN(4) > 0 {
+			s.spread(expand([]string{"n1..n8"}))
+		}
+		s.start("t", "n1..n8")
+		s.injectFaults()
+		s.requireHealing(s.names)
+		s.wait(time.Minute)
 		require.Zero(t, s.lost, s.history())
 	})
 }
@@ -33,6 +50,7 @@ func TestTopologiesStayApartUnderRandomFaults(t *testing.T) {
 		s.start("b", "b1..b3")
 		s.start("c", "c1..c2")
 		s.injectFaults()
+		s.wait(convergeWithin)
 		require.Equal(t, "a1+a2+a3 b1+b2+b3 c1+c2", s.groups(), s.history())
 		require.Zero(t, s.lost, s.history())
 	})
@@ -51,6 +69,7 @@ func TestConnectedTopologiesRecoverFromRandomFaults(t *testing.T) {
 				s.start("", "foreign")
 				s.do("connect", caller, "a1")
 				s.injectFaults()
+				s.wait(convergeWithin)
 				for topology, members := range map[string]int{"a": 3, "b": 3, "c": 2} {
 					status := s.rules[0].Status(topology)
 					require.Equal(t, members, status.Members, s.history())
@@ -82,8 +101,12 @@ func forEachSeed(t *testing.T, test func(*testing.T, *scenario)) {
 	if testenv.Asked("long") {
 		seeds = 200
 	}
-	seeds = cmp.Or(*seedsFlag, seeds)
-	for seed := range seeds {
+	forSeeds(t, seeds, test)
+}
+
+// forSeeds runs a test with the given number of seeds, unless the flag -seeds overrides it.
+func forSeeds(t *testing.T, count uint64, test func(*testing.T, *scenario)) {
+	for _, seed := range testenv.Seeds(t, cmp.Or(*seedsFlag, count)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			test(t, &scenario{world: newWorld(), t: t, choose: rand.New(rand.NewPCG(seed, 0))})
@@ -109,7 +132,7 @@ func (s *scenario) start(topology, pattern string) {
 	s.wait(time.Second)
 }
 
-// injectFaults causes random faults. It then heals the network, and waits until every retry is due.
+// injectFaults causes random faults. It then heals the network.
 func (s *scenario) injectFaults() {
 	names := s.names
 	slash := []string{"/"}
@@ -133,5 +156,4 @@ func (s *scenario) injectFaults() {
 		}
 	}
 	s.do("heal", slices.Concat(names, slash, names)...)
-	s.wait(6 * time.Minute)
 }

@@ -27,18 +27,6 @@ func (s *scenario) spread(names []string) {
 	}
 }
 
-// awaitMesh fails unless the named nodes are all connected to each other within a minute.
-func (s *scenario) awaitMesh(names []string) {
-	isIncomplete := func(name string) bool { return len(s.nodes[name].sees) != len(names)-1 }
-	for range 60 {
-		s.wait(time.Second)
-		if !slices.ContainsFunc(names, isIncomplete) {
-			return
-		}
-	}
-	require.FailNow(s.t, "the cluster isn't whole: "+s.groups(), s.history())
-}
-
 func TestDistantClusterFormsGrowsAndHeals(t *testing.T) {
 	for _, size := range []int{2, 6, 20} {
 		for _, tls := range []bool{false, true} {
@@ -48,9 +36,9 @@ func TestDistantClusterFormsGrowsAndHeals(t *testing.T) {
 					names := expand([]string{fmt.Sprint("n1..n", size)})
 					s.spread(names)
 					s.do("start", names[1:]...)
-					s.awaitMesh(names[1:])
+					s.requireMeshWithin(time.Minute, names[1:])
 					s.do("start", names[0])
-					s.awaitMesh(names)
+					s.requireMeshWithin(time.Minute, names)
 					s.wait(10 * time.Second)
 
 					split := 1 + s.choose.IntN(size-1)
@@ -58,7 +46,7 @@ func TestDistantClusterFormsGrowsAndHeals(t *testing.T) {
 					s.do("cut", sides...)
 					s.wait(20*time.Second + time.Duration(s.choose.IntN(2000))*time.Millisecond)
 					s.do("heal", sides...)
-					s.awaitMesh(names)
+					s.requireHealing(names)
 					require.Zero(t, s.lost, s.history())
 				})
 			})

@@ -62,6 +62,9 @@ func (f *failedPair) schedule(from *node, at time.Time) {
 	f.retry.next = at
 }
 
+// isConfirmed reports whether both nodes have tried to connect.
+func (f *failedPair) isConfirmed() bool { return f.reason != "" }
+
 // byName returns the two nodes, sorted by name.
 func (f *failedPair) byName() (*node, *node) {
 	if f.b.Name < f.a.Name {

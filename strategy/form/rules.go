@@ -19,10 +19,10 @@ type Rules struct {
 	ids        []*node // by ID; nil if the ID is free
 	generation int     // incremented by each Update
 
-	probeResults   []probeResult // when each pair in node.connectable was probed, oldest first
-	links          []expiry      // when to remove each pair from node.joining
-	probesInFlight int           // pairs that are being probed
-	window         int           // how many pairs may be probed at the same time
+	rounds         map[pair]*round // the probes behind node.connectable; see roundKey
+	links          []expiry        // when to remove each pair from node.joining
+	probesInFlight int             // pairs that are being probed
+	window         int             // how many pairs may be probed at the same time
 
 	failed     map[pair]*failedPair
 	groupPairs map[[2]string]*groupPair
@@ -59,7 +59,8 @@ type node struct {
 	failures  int       // consecutive Watch errors
 	watchErr  error     // the error from the last Watch
 
-	slack time.Duration // extra time for its next probe; see maxSlack
+	slack   time.Duration // extra time for its next probe; see maxSlack
+	groupID int           // the ID of its group's first node at the last tick
 
 	connectable bitset.Set // peers for which a probe has succeeded in either direction
 	reaches     bitset.Set // nodes to which this one can connect
@@ -74,13 +75,11 @@ type pair [2]int
 
 func pairOf(a, b *node) pair { return pair{min(a.id, b.id), max(a.id, b.id)} }
 
-// expiry is an entry in one of the queues that Rules.expire processes.
+// expiry is an entry in Rules.links.
 type expiry struct {
-	a, b *node
-	at   time.Time
+	nodePair
+	at time.Time
 }
-
-func (e expiry) involves(n *node) bool { return e.a == n || e.b == n }
 
 // New returns a Rules with no nodes. The random function must return numbers in [0, 1).
 func New(random func() float64) *Rules {
@@ -88,6 +87,7 @@ func New(random func() float64) *Rules {
 		random:     random,
 		window:     minPairs,
 		nodes:      make(map[string]*node),
+		rounds:     make(map[pair]*round),
 		failed:     make(map[pair]*failedPair),
 		groupPairs: make(map[[2]string]*groupPair),
 		joins:      make(map[string]uint64),
@@ -157,10 +157,8 @@ func (rules *Rules) reset(n *node, now time.Time) {
 	n.lostAt = time.Time{}
 	if !n.Up.IsZero() { // n was connected and may have restarted, which would invalidate earlier probes
 		for id := range n.connectable.All() {
-			rules.ids[id].connectable.Remove(n.id)
-			rules.ids[id].reaches.Remove(n.id)
+			forgetConnectable(n, rules.ids[id])
 		}
-		n.connectable, n.reaches = nil, nil
 	}
 	for id := range n.failed.All() { // a restart may have fixed the problem
 		f := rules.failed[pairOf(n, rules.ids[id])]
@@ -212,7 +210,9 @@ func (rules *Rules) remove(n *node) {
 		other.connectable.Remove(n.id)
 		other.reaches.Remove(n.id)
 	}
-	rules.probeResults = slices.DeleteFunc(rules.probeResults, func(e probeResult) bool { return e.involves(n) })
+	for _, r := range rules.rounds {
+		r.results = slices.DeleteFunc(r.results, func(p nodePair) bool { return p.involves(n) })
+	}
 	for id := range n.failed.All() {
 		rules.forgetFailure(n, rules.ids[id])
 	}
@@ -232,7 +232,8 @@ func (rules *Rules) Done(q Request, a Answer, err error, now time.Time) {
 		a = Answer{}
 	}
 	if q.Kind == Probe {
-		rules.adapt(now.Sub(q.at), len(q.To))
+		rules.expireRounds(now) // a late result must not revive its round
+		rules.adapt(now.Sub(q.at)-rules.baseline(q), len(q.To))
 		rules.probesInFlight -= len(q.To)
 	}
 	// A node may have been removed in the meantime. Reach doesn't mark nodes as busy, and if two requests are about the same
@@ -274,12 +275,12 @@ func (rules *Rules) pairDone(q Request, to *node, a Answer, err error, now time.
 }
 
 // adapt adjusts rules.window, the limit on concurrent probes. It raises the limit if probes are quick and more than half of the
-// limit is in use, and halves the limit if probes are slow.
-func (rules *Rules) adapt(took time.Duration, pairs int) {
+// limit is in use, and halves the limit if probes are slow. delay is the time by which a probe has exceeded its baseline.
+func (rules *Rules) adapt(delay time.Duration, pairs int) {
 	switch {
-	case took > slowProbe:
+	case delay > slowProbe:
 		rules.window = max(rules.window/2, minPairs)
-	case took < quickProbe && rules.probesInFlight > rules.window/2:
+	case delay < quickProbe && rules.probesInFlight > rules.window/2:
 		rules.window = min(rules.window+pairs, maxPairs)
 	}
 }
@@ -396,11 +397,13 @@ func (rules *Rules) ask(o *Orders, q Request, from *node, to ...*node) {
 	if q.Kind == Probe {
 		rules.probesInFlight += len(to)
 		q.at = o.now
-		q.slack = from.slack
+		q.atMinWindow = rules.window == minPairs
+		q.slack = max(from.slack, rules.baseline(q))
 	}
 	if q.Kind == Probe && !q.Patient {
 		if i, ok := o.probes[from]; ok { // one combined request is cheaper for the node than several
 			o.Requests[i].To = append(o.Requests[i].To, q.To...)
+			o.Requests[i].slack = max(o.Requests[i].slack, q.slack)
 			return
 		}
 		o.probes[from] = len(o.Requests)
@@ -416,10 +419,12 @@ func (rules *Rules) Tick(now time.Time) Orders {
 	rules.forget()
 	rules.watchAll(&o)
 	groups := rules.groups()
+	rules.assignGroups(groups)
 	for _, g := range groups {
 		rules.connectMissingPairs(g, &o)
 	}
 	rules.joinAll(groups, &o)
+	rules.resetHealed(groups)
 	rules.forgetGroupPairs(now)
 	rules.forgetConnected()
 	rules.reportDroppedLinks(now)
@@ -445,7 +450,7 @@ func (rules *Rules) watchAll(o *Orders) {
 
 // expire removes outdated probe results, and gives up on requested connections that the nodes haven't reported in time.
 func (rules *Rules) expire(o *Orders) {
-	rules.expireProbes(o.now)
+	rules.expireRounds(o.now)
 	for len(rules.links) > 0 && o.due(rules.links[0].at) {
 		e := rules.links[0]
 		rules.links = rules.links[1:]

@@ -11,6 +11,9 @@ import (
 
 const goNodes = "go"
 
+// batchSize is the number of connections that each.erl opens at once.
+const batchSize = 64
+
 // The number of round trips for each step of a connection.
 const (
 	epmdTrips      = 2
@@ -35,7 +38,8 @@ func (w *world) handshakeTime(a, b *beam) time.Duration {
 	if exact == 0 {
 		return 0
 	}
-	return exact + time.Duration(w.random.Int64N(int64(exact/20))) // jitter
+	jitter := time.Duration(w.random.Int64N(int64(exact / 20)))
+	return exact + jitter.Truncate(10*time.Millisecond) // events at the same time share a tick, which keeps the simulation fast
 }
 
 // A call is a request that has reached its node.
@@ -111,8 +115,8 @@ func (c call) identify(listed *beam) {
 
 func (c call) reach(to *beam) {
 	roundTrip := c.roundTrip(c.From, to.name)
-	if c.isCutOff(to) || !to.running || epmdTrips*roundTrip >= reachTime {
-		c.reply(reachTime, Answer{Reason: "timeout"})
+	if c.isCutOff(to) || !to.running || epmdTrips*roundTrip >= c.limit() {
+		c.reply(c.limit(), Answer{Reason: "timeout"})
 		return
 	}
 	c.reply(2*time.Millisecond+(epmdTrips+portTrips)*roundTrip, Answer{Reached: c.To})
@@ -140,20 +144,24 @@ func (c call) dial() {
 		took += time.Duration(c.random.IntN(100)) * time.Millisecond
 	}
 	byDelay := map[time.Duration][]string{}
-	for _, name := range c.To {
+	var start time.Duration // of the current batch
+	for i, name := range c.To {
+		if i > 0 && i%batchSize == 0 {
+			start = took
+		}
 		to := c.nodes[name]
 		canConnect, d := c.canConnect(c.from, to)
 		if c.speed > 0 {
 			c.free = latest(c.free, c.now).Add(time.Second / time.Duration(c.speed))
-			d += c.free.Sub(c.now)
 		}
+		d += max(start, c.free.Sub(c.now))
 		switch {
 		case c.Kind == Probe && d > c.limit():
 			d = c.limit()
 		case canConnect:
 			a.Reached = append(a.Reached, name)
 			c.evictNamesake(c.from, to)
-			delay := 5*time.Millisecond + c.handshakeTime(c.from, to)
+			delay := start + 5*time.Millisecond + c.handshakeTime(c.from, to)
 			byDelay[delay] = append(byDelay[delay], name)
 		default:
 			a.Failed = append(a.Failed, name)

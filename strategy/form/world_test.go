@@ -23,8 +23,11 @@ type world struct {
 	nodes    map[string]*beam
 	cut      map[[2]string]bool // whether the first node is blocked from dialing the second
 	cutAt    map[[2]string]time.Time
+	severed  map[[2]string]time.Time // when the connection of a blocked pair timed out
 	excluded map[string]bool
 	watches  []watch
+
+	introducing map[[2]*beam]bool // the pairs that global is about to connect
 
 	roundTrips map[[2]string]time.Duration // between two nodes; goNodes stands for the Go nodes
 	tls        bool
@@ -94,7 +97,7 @@ func newWorld() *world {
 	w := &world{
 		now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), random: rand.New(rand.NewPCG(1, 2)),
 		nodes: map[string]*beam{}, cut: map[[2]string]bool{}, cutAt: map[[2]string]time.Time{}, excluded: map[string]bool{},
-		roundTrips: map[[2]string]time.Duration{},
+		roundTrips: map[[2]string]time.Duration{}, introducing: map[[2]*beam]bool{}, severed: map[[2]string]time.Time{},
 	}
 	w.rules = []*Rules{New(w.random.Float64)}
 	return w
@@ -261,7 +264,8 @@ func (w *world) connect(a *beam, names []string) {
 	for i, c := range clusters {
 		for _, x := range slices.Concat(clusters[:i]...) {
 			for _, y := range c {
-				if x != y && !x.isUp(y) {
+				if x != y && !x.isUp(y) && !w.introducing[[2]*beam{x, y}] {
+					w.introducing[[2]*beam{x, y}] = true
 					w.after(50*time.Millisecond+w.handshakeTime(x, y), func() { w.introduce(x, y) })
 				}
 			}
@@ -301,8 +305,10 @@ func (w *world) evictNamesake(n, peer *beam) {
 }
 
 // introduce connects two nodes as global would. If they can't connect and either has prevent_overlapping_partitions on, b
-// loses all its connections. They are added to w.lost, unless the network was cut too recently for the Go nodes to notice.
+// loses all its connections. They are added to w.lost, unless the network was cut, or the pair lost its connection, too
+// recently for the Go nodes to notice.
 func (w *world) introduce(a, b *beam) {
+	delete(w.introducing, [2]*beam{a, b})
 	if !a.running || !b.running || a.isUp(b) {
 		return
 	}
@@ -312,7 +318,8 @@ func (w *world) introduce(a, b *beam) {
 	case there || back:
 		w.link(a, b)
 	case !a.lenient || !b.lenient:
-		foreseeable := w.now.Sub(w.cutAt[[2]string{a.name, b.name}]) > 3*time.Second
+		names := [2]string{a.name, b.name}
+		foreseeable := w.now.Sub(w.cutAt[names]) > 3*time.Second && w.now.Sub(w.severed[names]) > 100*time.Millisecond
 		w.after(took, func() {
 			for _, other := range b.sees {
 				if foreseeable {
@@ -366,6 +373,7 @@ func (w *world) sever(a, b *beam) {
 		w.after(time.Duration(6000+w.random.IntN(2000))*time.Millisecond, func() {
 			if w.cut[[2]string{a.name, b.name}] && a.isUp(b) {
 				w.unlink(a, b)
+				w.severed[[2]string{a.name, b.name}], w.severed[[2]string{b.name, a.name}] = w.now, w.now
 			}
 		})
 	}

@@ -1,0 +1,127 @@
+package form
+
+import (
+	"slices"
+	"time"
+)
+
+// A round holds the successful probes between two groups, or between the members of one group. A join needs all of them at
+// once, so they expire together, when the successes have stopped arriving.
+type round struct {
+	began    time.Time // when the first success arrived
+	extended time.Time // when the latest success arrived that extends the round
+	results  []nodePair
+
+	// baseline is the duration of the longest complete probe at the smallest window. Our other probes haven't caused that
+	// time, so it reflects the distance and the speed of the nodes.
+	baseline time.Duration
+}
+
+// nodePair consists of two nodes, in any order.
+type nodePair struct{ a, b *node }
+
+func (p nodePair) involves(n *node) bool { return p.a == n || p.b == n }
+
+// roundKey returns the key in Rules.rounds for a probe between two nodes.
+func roundKey(a, b *node) pair {
+	return pair{min(a.groupID, b.groupID), max(a.groupID, b.groupID)}
+}
+
+// assignGroups sets the groupID of every node in the groups.
+func (rules *Rules) assignGroups(groups []*group) {
+	for _, group := range groups {
+		for id := range group.all.All() {
+			if n := rules.ids[id]; group.members.Has(id) || !n.isMember() {
+				n.groupID = group.first.id
+			}
+		}
+	}
+}
+
+// baseline returns the longest baseline among the rounds that a probe belongs to.
+func (rules *Rules) baseline(probe Request) time.Duration {
+	var longest time.Duration
+	from := rules.nodes[probe.From]
+	for _, name := range probe.To {
+		to := rules.nodes[name]
+		if from == nil || to == nil {
+			continue
+		}
+		if r := rules.rounds[roundKey(from, to)]; r != nil {
+			longest = max(longest, r.baseline)
+		}
+	}
+	return longest
+}
+
+// recordConnectable adds a successful probe to its round. baseline is zero unless the probe's duration counts as one.
+func (rules *Rules) recordConnectable(from, to *node, baseline time.Duration, now time.Time) {
+	rules.forgetFailure(from, to)
+	from.connectable.Add(to.id)
+	to.connectable.Add(from.id)
+	from.reaches.Add(to.id)
+
+	r := rules.rounds[roundKey(from, to)]
+	if r == nil {
+		r = &round{began: now}
+		rules.rounds[roundKey(from, to)] = r
+	}
+	r.results = append(r.results, nodePair{from, to})
+	if latest(from.Up, to.Up).After(r.began) { // otherwise, a deployment would keep the first results alive until it ends
+		return
+	}
+	r.extended = now
+	r.baseline = max(r.baseline, min(baseline, patientTime))
+}
+
+// forgetConnectable discards the successful probes between two nodes.
+func forgetConnectable(a, b *node) {
+	a.connectable.Remove(b.id)
+	a.reaches.Remove(b.id)
+	b.connectable.Remove(a.id)
+	b.reaches.Remove(a.id)
+}
+
+// handleProbeResult handles the result of a probe for one target node. If that node is in neither answer.Reached nor
+// answer.Failed, the probe ran out of time.
+func (rules *Rules) handleProbeResult(request Request, to *node, answer Answer, err error, now time.Time) {
+	from := rules.nodes[request.From]
+	failed := slices.Contains(answer.Failed, to.Name)
+	switch {
+	case len(answer.Reached) == len(request.To): // nothing has timed out, so the duration reflects the distance
+		took := now.Sub(request.at)
+		from.slack = min(took, maxSlack)
+		if !request.atMinWindow {
+			took = 0
+		}
+		rules.recordConnectable(from, to, took, now)
+	case slices.Contains(answer.Reached, to.Name):
+		rules.recordConnectable(from, to, 0, now)
+	case err != nil: // the request itself failed, so the pair's state is unknown
+		failure := rules.failedPairOf(from, to, now)
+		failure.schedule(from, now.Add(firstWait))
+	case failed || request.Patient:
+		reason := ""
+		if len(request.To) == 1 {
+			reason = answer.Reason
+		}
+		rules.fail(from, to, reason, now)
+	case len(answer.Reached) > 0: // other pairs succeeded, so the node was just busy; this pair will be probed again
+	default:
+		failure := rules.failedPairOf(from, to, now)
+		failure.schedule(from, now) // retry this pair alone, with a longer timeout
+	}
+}
+
+// expireRounds discards the results of each round that is over.
+func (rules *Rules) expireRounds(now time.Time) {
+	for key, r := range rules.rounds {
+		if now.Sub(r.extended) < rules.scaled(probeValidFor)+r.baseline {
+			continue
+		}
+		for _, result := range r.results {
+			forgetConnectable(result.a, result.b)
+		}
+		delete(rules.rounds, key)
+	}
+}
