@@ -32,7 +32,7 @@ var (
 	formNodes    = flag.Int("form-nodes", 4, "the number of Erlang nodes, at least 4")
 	formTickTime = flag.Int("form-ticktime", 8, "net_ticktime of the Erlang nodes, in seconds; the Go node learns it")
 	formBoot     = flag.Duration("form-boot", 3*time.Second, "how long a new host is listed before its node starts")
-	formDistance = flag.Duration("form-distance", 0, "the round trip between a new host and all others")
+	formDistance = flag.Duration("form-distance", 0, "the round trip between a new host and all others, or between two halves")
 	formBy       = flag.String("form-by", "", "who connects the nodes when all of them run: go; nodes, as with libcluster; "+
 		"or probes, which is the same after each pair has connected for a moment")
 )
@@ -47,7 +47,8 @@ type formHosts struct {
 	names  []string
 	nodes  []*beam.Node
 	former *harness.Program
-	began  time.Time // when the last node had started
+	links  map[[2]int]*longLink // between distant hosts
+	began  time.Time            // when the last node had started
 }
 
 // newFormHosts starts the Go node on host n+1, and then count Erlang nodes on n hosts. Host n+2 stays empty. If prepare is
@@ -125,12 +126,20 @@ func (h *formHosts) probe() {
 
 // cut drops all packets between two hosts, as a broken switch would, by sending them to an unused MAC address.
 func (h *formHosts) cut(i, j int) {
+	if link := h.links[[2]int{i, j}]; link != nil {
+		link.isDown.Store(true)
+		return
+	}
 	h.ip("-n", h.name(i), "neigh", "replace", h.address(j), "lladdr", "02:00:00:00:00:01", "dev", "eth0", "nud", "permanent")
 	h.ip("-n", h.name(j), "neigh", "replace", h.address(i), "lladdr", "02:00:00:00:00:01", "dev", "eth0", "nud", "permanent")
 }
 
 // heal undoes cut.
 func (h *formHosts) heal(i, j int) {
+	if link := h.links[[2]int{i, j}]; link != nil {
+		link.isDown.Store(false)
+		return
+	}
 	h.ip("-n", h.name(i), "neigh", "delete", h.address(j), "dev", "eth0")
 	h.ip("-n", h.name(j), "neigh", "delete", h.address(i), "dev", "eth0")
 }
@@ -258,11 +267,24 @@ func halves(change func(i, j int)) {
 	}
 }
 
+// separateHalves puts -form-distance between the halves. The Go node is in the first one.
+func separateHalves(h *formHosts) string {
+	if *formDistance == 0 {
+		return ""
+	}
+	h.links = map[[2]int]*longLink{}
+	separate := func(i, j int) { h.links[[2]int{i, j}] = h.separate(i, j, *formDistance) }
+	halves(separate)
+	separate(5, 3)
+	separate(5, 4)
+	return ""
+}
+
 // TestFormPartition checks that two halves of a cluster rejoin after a network partition, whether the Go node could
 // reach both halves or only one. It logs how long this takes, for docs/performance.md.
 func TestFormPartition(t *testing.T) {
 	eachNetwork(t, func(t *testing.T, on network) {
-		h := newFormHosts(t, on, 4, *formNodes, nil)
+		h := newFormHosts(t, on, 4, *formNodes, separateHalves)
 		half := (*formNodes + 1) / 2 // matches how newFormHosts distributes the nodes
 		h.awaitSizes(*formNodes)
 		t.Logf("%d nodes were one cluster %v after all had started", *formNodes, time.Since(h.began))
@@ -309,10 +331,32 @@ func TestFormPartition(t *testing.T) {
 				h.heal(5, 3)
 				h.heal(5, 4)
 			}
+			repaired := time.Now()
 			t.Logf("the Go node reached %s: they were one cluster %v after the network was repaired", reach, h.awaitSizes(*formNodes))
-			awaitNames(t, h.nodes)
+			if h.haveAllNames() {
+				t.Logf("they had all global names after %v", time.Since(repaired))
+			} else {
+				require.True(t, isBaseline(), "global names are missing") // Erlang alone can lose names
+				t.Log("global names are missing")
+			}
 		}
 	})
+}
+
+// haveAllNames waits until every node has the global name of each node, and reports whether that has happened in time. It
+// causes no traffic between the nodes.
+func (h *formHosts) haveAllNames() bool {
+	h.t.Helper()
+	begin := time.Now()
+	for _, b := range h.nodes {
+		for b.Eval(h.t, "length(global:registered_names())") != strconv.Itoa(len(h.nodes)) {
+			if time.Since(begin) > harness.Patience {
+				return false
+			}
+			harness.Pause(begin)
+		}
+	}
+	return true
 }
 
 // A host appears in DNS, and its node registers after -form-boot. The test logs how long the node then takes to join, for
