@@ -20,7 +20,11 @@ import (
 
 // pulse updates the list of members, and runs pulseQueries on each of them.
 func (s *Survey) pulse(ctx context.Context) {
-	others := s.update(s.findPeers(ctx))
+	peers := s.findPeers(ctx)
+	if peers == nil && ctx.Err() != nil { // we have canceled the query ourselves, so the gateway hasn't failed
+		return
+	}
+	others := s.update(peers)
 	pace.Each(len(others), maxConcurrent, func(i int) {
 		if name := others[i]; s.openRoute(ctx, name) {
 			s.queryPulse(ctx, name, s.routeTo(name))

@@ -86,6 +86,24 @@ func TestMissingConnectionsAreReportedAfterGracePeriod(t *testing.T) {
 	})
 }
 
+func TestCanceledPulseDoesNotMarkMembersAsFailed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		from := nodetest.Start(t, func(c *node.Config) { c.Hidden = true })
+		gateway, other := nodetest.Pair(t)
+		synctest.Wait()
+		s := New(Config{Node: from, Seed: gateway.Name()})
+		stateAfterPulse := func(ctx context.Context) health.State {
+			s.pulse(ctx)
+			return s.nodes[other.Name()].Outcomes[health.QueryPulse].State
+		}
+		require.Equal(t, health.Done, stateAfterPulse(t.Context()))
+
+		canceled, cancel := context.WithCancel(t.Context())
+		cancel()
+		require.Equal(t, health.Done, stateAfterPulse(canceled))
+	})
+}
+
 func TestMemoryLimitIsReadFromCgroupV1AndV2(t *testing.T) {
 	type group = struct{ Limit, Used, Stat string }
 	const host = "MemTotal:       2000 kB\nMemAvailable:   1000 kB\n"
