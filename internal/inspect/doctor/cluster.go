@@ -18,6 +18,8 @@ import (
 
 const reachTime = 2 * time.Second // timeout for checking whether one node can reach another
 
+const fixTimeLimit = "run the command again with a longer --timeout"
+
 // Cluster checks that the targets and all their peers are connected to each other, and that they are healthy.
 func (d *Doctor) Cluster(ctx context.Context, from *node.Node, targets []string) []Finding {
 	var all []Finding
@@ -25,9 +27,13 @@ func (d *Doctor) Cluster(ctx context.Context, from *node.Node, targets []string)
 		if from.Connect(ctx, target) == nil && from.PeerLacks(target, dist.FlagSpawn) {
 			continue // a healthy C node may not respond to pings
 		}
+		isTimeUp := ctx.Err() != nil
 		rtt, err := from.Ping(ctx, target)
 		if err != nil {
 			f := bad("ping", target, causeHandshake, "it doesn't respond to net_adm:ping/1", "check the node's log")
+			if isTimeUp {
+				f = bad("ping", target, health.KindUnchecked, "not checked, because the time limit had been reached", fixTimeLimit)
+			}
 			all = append(all, f.because(err))
 			continue
 		}

@@ -73,6 +73,26 @@ func TestPeerOfGoNodeThatIsNotCheckedIsNeverOK(t *testing.T) {
 	}
 }
 
+func TestTargetIsNotBlamedIfTimeIsUpBeforeItsPing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		from, hung := nodetest.Pair(t, hidden)
+		healthy := nodetest.Start(t)
+		synctest.Wait()
+		hung.Suspend()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		found := new(Doctor).Cluster(ctx, from, []string{hung.Name(), healthy.Name()})
+
+		require.Contains(t, found[0].Text, "doesn't respond")
+		late := found[1]
+		require.Equal(t, healthy.Name(), late.Subject)
+		require.Contains(t, late.Text, "time limit")
+		require.Contains(t, late.Fix, "--timeout")
+		require.Equal(t, LevelBad, late.Level)
+		require.ErrorIs(t, late.Err, context.DeadlineExceeded, "the exit code depends on it")
+	})
+}
+
 func TestPeerOfGoNodeThatCannotBeConnectedIsUnchecked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		seed := nodetest.Start(t, named("seed@127.0.0.1"))

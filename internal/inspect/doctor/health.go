@@ -63,7 +63,7 @@ func healthFindings(c health.Cluster) []Finding {
 	if late := nodesWhere(c, isLate); late != "" {
 		found = append(found, Finding{Level: LevelWarn, Check: "health", Subject: late, Cause: health.KindUnchecked,
 			Text: "not checked, because there was no response within the time limit",
-			Fix:  "run the command again with a longer --timeout"})
+			Fix:  fixTimeLimit})
 	}
 	queried := c // the other nodes have a finding above, whose reason would be repeated for each area
 	queried.Nodes = slices.DeleteFunc(slices.Clone(c.Nodes), func(n health.Node) bool { return hasFailed(&n) })
