@@ -189,6 +189,19 @@ defmodule Gonode.StreamsTest do
     assert uploaded(:import, Enum.to_list(1..200), refusal) == expected
   end
 
+  test "after a slow reply, a gradual upload goes on for a second before it asks again" do
+    task = upload(:import, fn -> Files.import(Stream.interval(100)) end)
+    assert_receive {:"$gen_call", from, :more}
+    Process.sleep(200)
+    replied = System.monotonic_time(:millisecond)
+    GenServer.reply(from, {:more, 10 * @room})
+
+    answer(:more, {:ok, :enough})
+    assert System.monotonic_time(:millisecond) - replied >= 1000
+    assert result(task) == {:ok, :enough}
+    refute_received {:item, 12}
+  end
+
   test "an upload ends when the function returns early, or when its source raises" do
     task = upload(:import, fn -> Files.import(Stream.interval(50)) end)
     answer(:more, {:ok, :enough})

@@ -20,7 +20,10 @@ defmodule Gonode.Upload do
   @overhead 256
 
   # After this many milliseconds, the sender asks whether the function has returned early.
-  @check_interval 50
+  # Asking takes a round trip, so the interval grows by ten times the last wait. It has a maximum,
+  # because a busy function causes long waits too.
+  @min_check_interval 50
+  @max_check_interval 1000
 
   @doc """
   Calls a function that takes an upload, and returns its reply.
@@ -48,7 +51,7 @@ defmodule Gonode.Upload do
   # The functions that send data return `{:cont, room}`, or `{:halt, reply}` if the Go function
   # has returned early.
   defp run({stream, timeout} = upload, data, bytes, send_data) do
-    case send_data.(upload, data, granted(bytes)) do
+    case send_data.(upload, data, granted(bytes, 0)) do
       {:cont, _room} -> result(StreamProcess.call(stream, :eof, timeout))
       {:halt, reply} -> result(reply)
     end
@@ -136,11 +139,16 @@ defmodule Gonode.Upload do
   end
 
   defp request_room({stream, timeout}, request) do
+    asked_at = System.monotonic_time(:millisecond)
+
     case StreamProcess.call(stream, request, timeout) do
-      {:more, bytes} -> {:cont, granted(bytes)}
+      {:more, bytes} -> {:cont, granted(bytes, System.monotonic_time(:millisecond) - asked_at)}
       reply -> {:halt, reply}
     end
   end
 
-  defp granted(bytes), do: {bytes, System.monotonic_time(:millisecond) + @check_interval}
+  defp granted(bytes, waited) do
+    interval = min(@min_check_interval + 10 * waited, @max_check_interval)
+    {bytes, System.monotonic_time(:millisecond) + interval}
+  end
 end
