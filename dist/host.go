@@ -12,11 +12,15 @@ import (
 // hostChecks is the number of checks in each host timeout.
 const hostChecks = 8
 
+// maxWindowProbes is the number of unanswered probes of a closed window after which a host counts as unreachable.
+const maxWindowProbes = 5
+
 // tcpState is what the kernel knows about the other end of a connection.
 type tcpState struct {
 	received   uint32 // number of segments, with data or an acknowledgment
 	retrying   bool   // a retransmission or a probe is unacknowledged
 	peerIsFull bool   // the peer's receive window is closed
+	probes     uint8  // number of window probes since the last acknowledgment
 }
 
 // hostWatch decides whether a host is unreachable. It counts checks rather than time, because this process may have been paused.
@@ -34,8 +38,14 @@ func (w *hostWatch) record(state tcpState) {
 }
 
 func (w *hostWatch) isUnreachable() bool {
-	// The kernel probes a closed window ever more rarely, so a long silence is normal then.
-	return w.silent >= hostChecks && w.last.retrying && !w.last.peerIsFull
+	if w.silent < hostChecks {
+		return false
+	}
+	if w.last.peerIsFull {
+		// The kernel probes a closed window ever more rarely, so a single lost probe can cause a long silence.
+		return w.last.probes >= maxWindowProbes
+	}
+	return w.last.retrying
 }
 
 // SupportsHostTimeout reports whether Config.HostTimeout can work on this connection, which must still be open.

@@ -39,5 +39,6 @@ func readTCPState(nc net.Conn) (tcpState, bool) {
 		return tcpState{}, false
 	}
 	// If the route is gone, no data leaves this host, and the kernel counts probes instead of retransmissions.
-	return tcpState{received: info.segsIn, retrying: info.Retransmits > 0 || info.Probes > 0, peerIsFull: info.sndWnd == 0}, true
+	retrying := info.Retransmits > 0 || info.Probes > 0
+	return tcpState{received: info.segsIn, retrying: retrying, peerIsFull: info.sndWnd == 0, probes: info.Probes}, true
 }

@@ -10,6 +10,7 @@ import (
 func TestHostWatch(t *testing.T) {
 	// Each letter is a check. a: a segment has arrived. A: the same, while the kernel retransmits. A period: silence.
 	// r: silence, while the kernel retransmits. w: silence, while the kernel probes a closed window.
+	// p: the same, and the kernel has sent another probe.
 	// An exclamation mark follows the checks at which the host counts as unreachable.
 	for name, want := range map[string]string{
 		"idle":                     "a.a.a.a.a.a.a.a.a.a.",
@@ -21,6 +22,9 @@ func TestHostWatch(t *testing.T) {
 		"late retransmission":      "a..........r!",
 		"full buffers":             "a..........wa....................wwwwwwwwwwa",
 		"dead after a full buffer": "a..........warrrrrrrr!",
+		"dead with full buffers":   "appwpwwwpwwwwwwwp!",
+		"lost probes":              "appwpwwwpwwwwwwwapwwwwwwwwwwwwwwwa",
+		"probes in a short outage": "apppppwa",
 	} {
 		t.Run(name, func(t *testing.T) {
 			var watch hostWatch
@@ -29,9 +33,13 @@ func TestHostWatch(t *testing.T) {
 			for _, check := range strings.ReplaceAll(want, "!", "") {
 				if check == 'a' || check == 'A' {
 					state.received++
+					state.probes = 0
 				}
-				state.retrying = strings.ContainsRune("Arw", check)
-				state.peerIsFull = check == 'w'
+				if check == 'p' {
+					state.probes++
+				}
+				state.retrying = strings.ContainsRune("Arwp", check)
+				state.peerIsFull = strings.ContainsRune("wp", check)
 				watch.record(state)
 				got += string(check)
 				if watch.isUnreachable() {
