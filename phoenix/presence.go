@@ -48,7 +48,8 @@ func (p *Presence) List(ctx context.Context, topic string, v any) error {
 // the error wraps [ErrNoNodes]. The context does not affect the lifetime of the entry.
 //
 // The entry is held by an Erlang node. If that node leaves the cluster, the entry moves to another one. Other nodes may
-// then see the entry twice until they consider the first node down, which takes 30 seconds by default.
+// then see the entry twice until they consider the first node down, which takes 30 seconds by default. If its host dies,
+// the entry is instead missing for about 30 seconds, unless [node.Config.HostTimeout] is set.
 func (p *Presence) Track(ctx context.Context, topic, key string, meta any) (*Tracked, error) {
 	term, err := p.app.jsonObject(meta)
 	if err == nil {
@@ -142,9 +143,13 @@ type Tracked struct {
 	meta any
 	node node.Peer     // the node that holds the entry
 	box  *node.Mailbox // the tracked process, which is linked to the process that holds the entry
+
+	held context.Context // canceled when that node has lost the entry
+	lose context.CancelCauseFunc
 }
 
-// Update replaces the metadata.
+// Update replaces the metadata. If the entry has been lost, Update returns an error, but the entry is restored with the new
+// metadata.
 func (t *Tracked) Update(ctx context.Context, meta any) error {
 	term, err := t.presence.app.jsonObject(meta)
 	if err != nil {
@@ -157,8 +162,23 @@ func (t *Tracked) Update(ctx context.Context, meta any) error {
 		return fmt.Errorf("update %s in %s: %w", t.key, t.topic, context.Cause(ctx))
 	}
 	t.meta = term
+	return t.update(ctx)
+}
+
+// update sends the metadata to the node that holds the entry. The caller must hold the lock. A lost entry can only be
+// restored with that lock, so the loss cancels the call. The call still starts to reconnect the node, which a program
+// without a strategy relies on.
+func (t *Tracked) update(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stop := context.AfterFunc(t.held, cancel)
+	defer stop()
 	p := t.presence
-	return p.app.node.RPC(ctx, t.node.Name, p.module, "update", etf.OK(nil), t.box.PID(), t.topic, t.key, term)
+	err := p.app.node.RPC(ctx, t.node.Name, p.module, "update", etf.OK(nil), t.box.PID(), t.topic, t.key, t.meta)
+	if err != nil && t.held.Err() != nil {
+		return fmt.Errorf("update %s in %s: the entry was lost: %w", t.key, t.topic, context.Cause(t.held))
+	}
+	return err
 }
 
 // Close removes the entry.
@@ -179,6 +199,7 @@ func (t *Tracked) track(ctx context.Context, nodes func() []node.Peer) error {
 		return err
 	}
 	t.node, t.box = peer, box
+	t.held, t.lose = context.WithCancelCause(context.Background())
 	return nil
 }
 
@@ -199,25 +220,21 @@ func (t *Tracked) trackWhenRunning(ctx context.Context) error {
 const retryInterval = time.Second
 
 // pause waits for retryInterval, or until a process group changes, which may mean that the application has started. It
-// fails if ctx is done or the node has stopped.
+// fails if ctx is done or the node is shutting down.
 func (a *App) pause(ctx context.Context) error {
 	timed, cancel := context.WithTimeout(ctx, retryInterval)
 	defer cancel()
 	began := false
 	for range a.scope.Changes(timed) { // Changes yields once immediately, so wait for the second iteration
 		if began {
-			break
+			return context.Cause(ctx)
 		}
 		began = true
 	}
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-a.node.Done():
+	if timed.Err() == nil { // the iteration has stopped early, so the scope is closed
 		return ErrClosed
-	default:
-		return nil
 	}
+	return context.Cause(ctx)
 }
 
 // keep restores the entry when the process that holds it exits. It returns after Close, or when the node stops.
@@ -231,9 +248,11 @@ func (t *Tracked) keep() {
 		if r, ok := m.Body.(*node.Request); ok { // a drain would wait for an unanswered call
 			_ = r.Reply(etf.Tuple{gen.Atom("error"), gen.Atom("badarg")})
 		}
-		if _, lost := m.Body.(node.Exit); !lost {
+		exit, lost := m.Body.(node.Exit)
+		if !lost {
 			continue
 		}
+		t.lose(exit.Reason)
 		t.box.Close()
 		if err := t.restore(); err != nil {
 			return
@@ -253,6 +272,9 @@ func (t *Tracked) receive() (node.Message, error) {
 		cancel()
 		if !errors.Is(err, context.DeadlineExceeded) {
 			return m, err
+		}
+		if len(visible()) == 0 {
+			continue // don't wait for the lock, because a loss of the entry would go unnoticed meanwhile
 		}
 		old := t.box
 		if err := t.track(t.ctx, visible); err == nil {

@@ -3,7 +3,9 @@ package phoenix
 import (
 	"context"
 	"maps"
+	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,6 +26,8 @@ type fakePresence struct {
 	holder  *node.Mailbox // linked to the tracked processes
 	present map[string]any
 	changed chan struct{}
+
+	updates chan struct{} // if it isn't nil, updates wait until it is closed, and change nothing
 }
 
 func (p *fakePresence) restart(t *testing.T) {
@@ -45,6 +49,25 @@ func (p *fakePresence) track(pid gen.PID, _, key string, meta any) (etf.Tuple, e
 	p.present[key] = meta
 	p.changed <- struct{}{}
 	return etf.Tuple{gen.Atom("ok"), "ref"}, p.holder.Link(context.Background(), pid)
+}
+
+func (p *fakePresence) update(pid gen.PID, topic, key string, meta any) (etf.Tuple, error) {
+	p.mu.Lock()
+	blocked := p.updates
+	p.mu.Unlock()
+	if blocked == nil {
+		return p.track(pid, topic, key, meta)
+	}
+	<-blocked
+	return etf.Tuple{gen.Atom("error"), gen.Atom("nopresence")}, nil
+}
+
+// blockUpdates makes all further updates wait until release is called.
+func (p *fakePresence) blockUpdates() (release func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.updates = make(chan struct{})
+	return func() { close(p.updates) }
 }
 
 func (p *fakePresence) list(string) map[string]any {
@@ -172,7 +195,7 @@ func runPresence(t *testing.T, n *node.Node) *fakePresence {
 	fake := &fakePresence{node: n}
 	fake.restart(t)
 	require.NoError(t, n.Export("Elixir.MyAppWeb.Presence", "track", fake.track))
-	require.NoError(t, n.Export("Elixir.MyAppWeb.Presence", "update", fake.track))
+	require.NoError(t, n.Export("Elixir.MyAppWeb.Presence", "update", fake.update))
 	require.NoError(t, n.Export("Elixir.MyAppWeb.Presence", "list", fake.list))
 	synctest.Wait()
 	return fake
@@ -229,5 +252,108 @@ func TestPresenceUsesHiddenNodeOnlyWhileThereIsNoOther(t *testing.T) {
 		require.NoError(t, presence.List(t.Context(), "room", &present))
 		require.Equal(t, 1, present["geo"]["n"])
 		require.Len(t, console.changed, 1)
+	})
+}
+
+func TestUpdatesDoNotKeepEntryOnDeadHost(t *testing.T) {
+	for _, isHidden := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			var isDead atomic.Bool
+			n := nodetest.Start(t, func(cfg *node.Config) {
+				dial := cfg.Dial
+				cfg.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+					if !isDead.Load() {
+						return dial(ctx, address)
+					}
+					<-ctx.Done()
+					return nil, ctx.Err()
+				}
+			})
+			presence := open(t, n).Presence("MyAppWeb.Presence")
+			startWeb := func() *node.Node {
+				web := nodetest.Start(t, func(cfg *node.Config) { cfg.Hidden, cfg.MeshInterval = isHidden, -1 })
+				require.NoError(t, n.Connect(t.Context(), web.Name()))
+				return web
+			}
+			holder := runPresence(t, startWeb())
+			tracked, err := presence.Track(waiting(t), "room", "geo", map[string]int{})
+			require.NoError(t, err)
+			defer tracked.Close()
+			other := runPresence(t, startWeb())
+
+			// One update is in progress when the host dies, and another one waits for it.
+			release := holder.blockUpdates()
+			defer release()
+			results := make(chan error, 2)
+			for range cap(results) {
+				go func() { results <- tracked.Update(t.Context(), map[string]int{"n": 1}) }() // returns when the entry is lost
+			}
+			time.Sleep(5 * retryInterval / 2)
+			isDead.Store(true)
+			require.True(t, n.Disconnect(holder.node.Name()))
+			synctest.Wait()
+
+			require.Contains(t, other.list("room"), "geo")
+			for range cap(results) {
+				require.ErrorIs(t, <-results, gen.ErrNoConnection)
+			}
+		})
+	}
+}
+
+func TestUpdateOfLostEntryReconnectsItsNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, peer := nodetest.Pair(t)
+		presence := open(t, n).Presence("MyAppWeb.Presence")
+		web := runPresence(t, peer.Node)
+		tracked, err := presence.Track(waiting(t), "room", "geo", map[string]int{})
+		require.NoError(t, err)
+		defer tracked.Close()
+		require.True(t, n.Disconnect(peer.Name()))
+		time.Sleep(3 * retryInterval)
+		require.Empty(t, n.Nodes())
+		web.restart(t)
+		release := web.blockUpdates()
+		defer release()
+
+		require.ErrorIs(t, tracked.Update(t.Context(), map[string]int{}), gen.ErrNoConnection)
+		time.Sleep(3 * retryInterval)
+		require.Contains(t, web.list("room"), "geo")
+	})
+}
+
+func TestUpdateIsCanceledWhenEntryIsLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, peer := nodetest.Pair(t)
+		presence := open(t, n).Presence("MyAppWeb.Presence")
+		web := runPresence(t, peer.Node)
+		tracked, err := presence.Track(waiting(t), "room", "geo", map[string]int{})
+		require.NoError(t, err)
+		defer tracked.Close()
+
+		release := web.blockUpdates()
+		defer release()
+		time.AfterFunc(time.Second, func() { web.restart(t) })
+		require.ErrorContains(t, tracked.Update(waiting(t), map[string]int{"n": 1}), "the entry was lost")
+		synctest.Wait()
+		var present map[string]map[string]int
+		require.NoError(t, presence.List(t.Context(), "room", &present))
+		require.Equal(t, 1, present["geo"]["n"])
+	})
+}
+
+// Time doesn't advance while a goroutine is busy, so the shutdown would never finish if the entry kept trying.
+func TestEntryWithoutHolderStopsTryingDuringShutdown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, peer := nodetest.Pair(t)
+		app := open(t, n)
+		runPresence(t, peer.Node)
+		_, err := app.Presence("MyAppWeb.Presence").Track(waiting(t), "room", "geo", map[string]int{})
+		require.NoError(t, err)
+		peer.Disconnect()
+
+		app.scope.Close() // as it is before the node has stopped
+		require.ErrorIs(t, app.pause(t.Context()), ErrClosed)
+		require.NoError(t, n.Shutdown(t.Context()))
 	})
 }
