@@ -84,13 +84,8 @@ func callersTimeOut(t *testing.T, c *harness.Cluster, prom *prometheus) {
 	c.Gonode("run --name pager@127.0.0.1 --strategy local-epmd --http unix:" + httpSocket(c, "pager") + pager.flag())
 	prom.scrape(c, "pager")
 
-	// The repair puts the callers in lockstep, so only three of them keep calling afterwards. Otherwise, a sample could find
-	// all twenty in a call, and the warning would return; see the limits of package survey.
-	harness.Eval(t, shop, "20", `length([spawn(fun Call() ->
-		case catch gen_server:call({stock, 'stock@127.0.0.1'}, 1) of
-			0 when I > 3 -> done;
-			_ -> timer:sleep(250), Call()
-		end end) || I <- lists:seq(1, 20), timer:sleep(250) =:= ok])`)
+	harness.Eval(t, shop, "20", `length([spawn(fun Call() -> catch gen_server:call({stock, 'stock@127.0.0.1'}, 1), timer:sleep(250), Call() end)
+		|| _ <- lists:seq(1, 20), timer:sleep(250) =:= ok])`)
 	const alert = "GonodeServiceProblem: Callers give up waiting for service stock on stock@127.0.0.1"
 	prom.fires(t, alert)
 	repair()

@@ -173,20 +173,31 @@ func (n *Node) lastingGroups() map[string]sightings {
 	// group that is missing from the latest one.
 	samples := n.Samples[max(0, len(n.Samples)-Confirmations-2):]
 	seen := map[string][]WaitingGroup{}
-	isCurrent := map[string]bool{}
+	lastSeen := map[string]int{}
 	for i, s := range samples {
 		for key, c := range s.merged() {
+			// A group that was missing from two samples has recovered. Its earlier sightings only count if it stalls again.
+			wasMissing := i-lastSeen[key] > 2
+			if wasMissing && !anyStayed(samples[i:], key) {
+				seen[key] = nil
+			}
 			seen[key] = append(seen[key], c)
-			isCurrent[key] = i >= len(samples)-2
+			lastSeen[key] = i
 		}
 	}
 	lasting := map[string]sightings{}
 	for key, groups := range seen {
-		if isCurrent[key] && len(groups) >= Confirmations {
+		isCurrent := lastSeen[key] >= len(samples)-2
+		if isCurrent && len(groups) >= Confirmations {
 			lasting[key] = sightings(recent(groups, Confirmations))
 		}
 	}
 	return lasting
+}
+
+// anyStayed reports whether a process of the group with the given key has waited throughout one of the samples.
+func anyStayed(samples []Sample, key string) bool {
+	return slices.ContainsFunc(samples, func(s Sample) bool { return s.merged()[key].Stayed > 0 })
 }
 
 func (s *sightings) first() *WaitingGroup { return &s[0] }
@@ -322,7 +333,8 @@ type blockage struct {
 	served  bool          // the processes are callers, and some of them have left the queue
 	level   string        // Bad or Warn; empty if the blockage alone isn't a problem
 
-	isCapped bool // one of the samples left out processes, so wait is only a rough estimate
+	slowsDown bool // the processes may be requests, and the group has grown while its wait has doubled
+	isCapped  bool // one of the samples left out processes, so wait is only a rough estimate
 }
 
 // blockages returns the node's blockages, the largest first.
@@ -337,15 +349,19 @@ func (n *Node) blockages() (all []blockage) {
 		}
 		pilesUp := seen.pilesUp(n.PiledUp[key])
 		mayBeRequests := b.Peer != "" || b.mayBeRetrying()
-		timesOut := mayBeRequests && seen.slowsDown()
-		if !seen.isSlow() {
-			// Processes that move quickly are only a problem if more and more of them are retrying or timing out.
-			b.retries = pilesUp && b.mayBeRetrying() && seen.survives()
-			if !b.retries && !timesOut {
-				continue
-			}
+		b.slowsDown = mayBeRequests && seen.slowsDown()
+		// Processes that move quickly are only a problem if more and more of them are retrying or timing out.
+		switch {
+		case seen.isSlow():
+			b.level = seen.level(pilesUp || b.slowsDown)
+		case pilesUp && b.mayBeRetrying() && seen.survives():
+			b.retries = true
+			b.level = Bad
+		case b.slowsDown:
+			b.level = Warn // a burst of slow requests among fast ones looks the same
+		default:
+			continue
 		}
-		b.level = seen.level(pilesUp || timesOut)
 		all = append(all, b)
 	}
 	slices.SortFunc(all, func(a, b blockage) int {
@@ -354,13 +370,14 @@ func (n *Node) blockages() (all []blockage) {
 	return all
 }
 
-// RememberPileUps must be called after each new sample. For each Bad blockage without a target, it records the size below
-// which the blockage counts as resolved: halfway between the group's original size and its size when detected. It allocates a
-// new map, because copies of n share the old one.
+// RememberPileUps must be called after each new sample. For each blockage without a target that is Bad or slows down, it
+// records the size below which the blockage counts as resolved: halfway between the group's original size and its size when
+// detected. It allocates a new map, because copies of n share the old one.
 func (n *Node) RememberPileUps() {
 	limits := map[string]int64{}
 	for _, b := range n.blockages() {
-		if b.level == Bad && !b.hasTarget() {
+		isPileUp := b.level == Bad || b.slowsDown // a pool that hangs may be full before its average wait is long
+		if isPileUp && !b.hasTarget() {
 			limits[b.Place] = cmp.Or(n.PiledUp[b.Place], (b.before+b.Count)/2)
 		}
 	}

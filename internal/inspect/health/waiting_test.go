@@ -172,8 +172,27 @@ func TestBlockageEndsAfterTwoSamplesWithoutIt(t *testing.T) {
 	require.Empty(t, verdicts(healthyNode("a@h", sampled(full, full, full, Sample{}, Sample{}))))
 }
 
+func TestOutageCountsAfterRecoveryOnlyIfProcessesStayAgain(t *testing.T) {
+	callers := func(stayed int64) Sample {
+		return Sample{Groups: []WaitingGroup{{Mailbox: Mailbox{Calls: []Mailbox{{Name: "pool"}}}, Count: 60, Stayed: stayed}}}
+	}
+	stuck, busy, idle := callers(60), callers(0), Sample{}
+	for name, tt := range map[string]struct {
+		samples  []Sample
+		problems int
+	}{
+		"one busy sample":            {[]Sample{stuck, stuck, idle, idle, busy}, 0},
+		"two busy samples":           {[]Sample{stuck, idle, idle, busy, busy}, 0},
+		"another stall":              {[]Sample{stuck, stuck, idle, idle, stuck}, 1},
+		"a stall after a busy phase": {[]Sample{stuck, idle, idle, busy, stuck}, 1},
+		"a gap of one sample":        {[]Sample{stuck, stuck, stuck, idle, busy}, 1},
+	} {
+		require.Len(t, verdicts(healthyNode("a@h", sampled(tt.samples...))), tt.problems, name)
+	}
+}
+
 // Requests that time out after a few seconds neither wait for long nor retry, and their number soon levels off.
-func TestGroupThatGrowsWhileItsWaitDoublesIsBad(t *testing.T) {
+func TestGroupThatGrowsWhileItsWaitDoublesIsReported(t *testing.T) {
 	in := func(function, peer string) WaitingGroup {
 		return WaitingGroup{Mailbox: Mailbox{Stack: []string{function}}, Peer: peer, Place: "shop:handle/1", Library: true}
 	}
@@ -182,17 +201,18 @@ func TestGroupThatGrowsWhileItsWaitDoublesIsBad(t *testing.T) {
 		name           string
 		group          WaitingGroup
 		counts, exited [3]int64
-		isBad          bool
+		want           string
 	}{
-		{"requests time out after 5 seconds", http, [3]int64{8, 100, 99}, [3]int64{8, 30, 30}, true},
-		{"no request has timed out in the second sample", http, [3]int64{8, 200, 200}, [3]int64{8, 0, 30}, true},
-		{"reads from one address time out", server, [3]int64{8, 40, 40}, [3]int64{8, 12, 12}, true},
-		{"a burst of requests that are always slow", http, [3]int64{20, 100, 120}, [3]int64{6, 30, 36}, false},
-		{"the wait has only just doubled", http, [3]int64{8, 40, 100}, [3]int64{8, 40, 30}, false},
-		{"the wait is short again", http, [3]int64{8, 100, 40}, [3]int64{8, 30, 40}, false},
-		{"a few requests are slow", http, [3]int64{8, 27, 27}, [3]int64{8, 6, 6}, false},
-		{"no request had finished before", http, [3]int64{8, 100, 100}, [3]int64{0, 30, 30}, false},
-		{"clients are idle for longer", clients, [3]int64{8, 100, 100}, [3]int64{8, 30, 30}, false},
+		{"requests time out after 5 seconds", http, [3]int64{8, 100, 99}, [3]int64{8, 30, 30}, Warn},
+		{"no request has timed out in the second sample", http, [3]int64{8, 100, 100}, [3]int64{8, 0, 30}, Warn},
+		{"reads from one address time out", server, [3]int64{8, 40, 40}, [3]int64{8, 12, 12}, Warn},
+		{"requests hang", http, [3]int64{8, 100, 100}, [3]int64{8, 0, 0}, Bad},
+		{"a burst of requests that are always slow", http, [3]int64{20, 100, 120}, [3]int64{6, 30, 36}, ""},
+		{"the wait has only just doubled", http, [3]int64{8, 40, 100}, [3]int64{8, 40, 30}, ""},
+		{"the wait is short again", http, [3]int64{8, 100, 40}, [3]int64{8, 30, 40}, ""},
+		{"a few requests are slow", http, [3]int64{8, 27, 27}, [3]int64{8, 6, 6}, ""},
+		{"no request had finished before", http, [3]int64{8, 100, 100}, [3]int64{0, 30, 30}, ""},
+		{"clients are idle for longer", clients, [3]int64{8, 100, 100}, [3]int64{8, 30, 30}, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var samples []Sample
@@ -202,13 +222,33 @@ func TestGroupThatGrowsWhileItsWaitDoublesIsBad(t *testing.T) {
 				samples = append(samples, Sample{Groups: []WaitingGroup{g}})
 			}
 			found := Find(Cluster{Nodes: []Node{healthyNode("a@h", sampled(samples...))}})
-			if !tt.isBad {
+			if tt.want == "" {
 				require.Empty(t, found)
 				return
 			}
 			require.Len(t, found, 1)
-			require.Equal(t, Bad, found[0].Level)
+			require.Equal(t, tt.want, found[0].Level)
 			require.Contains(t, found[0].Why, "The wait is about ")
 		})
+	}
+}
+
+// The requests that were answered before the outage keep the average wait short at first, and a full pool doesn't grow.
+func TestWarningAboutDoubledWaitBecomesBadIfRequestsHang(t *testing.T) {
+	for exited, want := range map[int64]string{0: "^bad waiting: ", 30: "^$"} {
+		n := healthyNode("a@h")
+		sample := func(count, exited int64) string {
+			g := WaitingGroup{Mailbox: Mailbox{Stack: []string{"httpc:handle_answer/3"}}, Place: "shop:handle/1", Library: true}
+			g.Count, g.Stayed, g.Exited = count, count-exited, exited
+			n.Samples = append(n.Samples, Sample{Groups: []WaitingGroup{g}})
+			n.RememberPileUps()
+			return strings.Join(verdicts(n), "\n")
+		}
+		sample(40, 40)
+		sample(100, exited)
+		require.Regexp(t, "^warn waiting: ", sample(100, exited))
+		for range 10 {
+			require.Regexp(t, want, sample(100, exited))
+		}
 	}
 }

@@ -39,8 +39,8 @@
 //     If a process has too many monitors to list, the process that it is calling isn't found.
 //   - If more than 1,000 processes wait in the same function, only 1,000 are examined. Counts of waiting and blocked
 //     processes are then lower bounds.
-//   - Just after an outage, new samples are judged together with samples from the outage. If one of them finds ten or more
-//     processes in the same call, those processes can briefly be reported as waiting again.
+//   - Just after an outage, a sample may find ten or more processes in the same call again. If one of them waits throughout that
+//     sample, the samples from the outage still count, so the processes can briefly be reported as waiting again.
 //   - Examine only finds missing nodes that are members of RabbitMQ or of a Mnesia database.
 //   - Go nodes are only checked for services that hang or are too slow, and for load, settings and clocks.
 //   - A busy node on OTP 29 whose applications stop within milliseconds may disconnect before it has reported why it is
