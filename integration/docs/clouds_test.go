@@ -48,7 +48,9 @@ func TestTailscaleRecipeTellsExpiredLoginFromEmptyCluster(t *testing.T) {
 		self  = `"Self": {"Tags": ["tag:shop"], "TailscaleIPs": ["100.64.0.1", "fd7a::1"]}`
 		peers = `"Peer": {"a": {"Online": true, "Tags": ["tag:db", "tag:shop"], "TailscaleIPs": ["100.64.0.2"]},
 			"untagged": {"Online": true, "TailscaleIPs": ["100.64.0.3"]},
-			"replaced": {"Online": false, "Tags": ["tag:shop"], "TailscaleIPs": ["100.64.0.4"]}}`
+			"replaced": {"Online": false, "Tags": ["tag:shop"], "TailscaleIPs": ["100.64.0.4"]},
+			"dialed": {"Online": false, "Active": true, "CurAddr": "", "Tags": ["tag:shop"], "TailscaleIPs": ["100.64.0.5"]}}`
+		direct = `"Peer": {"a": {"Online": false, "CurAddr": "192.0.2.1:41641", "Tags": ["tag:shop"], "TailscaleIPs": ["100.64.0.2"]}}`
 	)
 	for name, c := range map[string]struct {
 		script string
@@ -56,6 +58,7 @@ func TestTailscaleRecipeTellsExpiredLoginFromEmptyCluster(t *testing.T) {
 		fails  bool
 	}{
 		"running":    {script: `echo '{"BackendState": "Running", ` + self + `, ` + peers + `}'`, nodes: []string{"shop@100.64.0.1", "shop@100.64.0.2"}},
+		"direct":     {script: `echo '{"BackendState": "Running", ` + self + `, ` + direct + `}'`, nodes: []string{"shop@100.64.0.1", "shop@100.64.0.2"}},
 		"alone":      {script: `echo '{"BackendState": "Running", ` + self + `, "Peer": null}'`, nodes: []string{"shop@100.64.0.1"}},
 		"logged out": {script: `echo '{"BackendState": "NeedsLogin", "Self": {"TailscaleIPs": null}, "Peer": null}'`, fails: true},
 		"no daemon":  {script: "exit 1", fails: true},
