@@ -69,7 +69,9 @@ const pubSub = "Elixir.Phoenix.PubSub"
 // use, the error wraps gen.ErrTaken. The scope runs until Close is called or the node stops.
 //
 // When the node starts to drain, its processes leave their groups, so that callers stop choosing them. The
-// Phoenix.PubSub scope is an exception: its members keep receiving broadcasts until they exit.
+// Phoenix.PubSub scope is an exception: its members keep receiving broadcasts until they exit. If the round
+// trip to a caller takes more than 100 ms, a plain call to a member can fail with noproc during a clean stop,
+// whereas a generated module tries another member.
 func Open(n *node.Node, name string) (*Scope, error) {
 	if name == "" {
 		return nil, errors.New("open a process group scope: it needs a name")

@@ -33,8 +33,9 @@ const eventStruct gen.Atom = "Elixir.Phoenix.Socket.Broadcast"
 // for a field, it is omitted, and a warning is logged once for the type.
 //
 // Processes that subscribe to the topic receive a %Phoenix.Socket.Broadcast{}, even on nodes without the phoenix
-// library. Before the first event is sent to a node, BroadcastEvent checks whether that node has the library. See
-// [PubSub.Broadcast] for ordering and errors.
+// library. Before the first event is sent to a node, BroadcastEvent checks whether that node has the library. If the node's
+// host has died, the check waits until ctx is done or the node is considered down, which takes about a minute unless
+// [node.Config.HostTimeout] is set. See [PubSub.Broadcast] for ordering and errors.
 func (ps *PubSub) BroadcastEvent(ctx context.Context, topic, name string, payload any) error {
 	term, err := ps.app.jsonObject(payload)
 	if err == nil {

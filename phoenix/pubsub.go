@@ -87,6 +87,9 @@ func (ps *PubSub) Subscribe(ctx context.Context, topic string) *Subscription {
 // Messages broadcast by one goroutine arrive in order. If a node is reading too slowly, Broadcast blocks until that
 // node catches up or ctx is done, but the other nodes receive the message without delay. If no other node runs the
 // PubSub, the error wraps [ErrNoNodes]; see [PubSub.Wait].
+//
+// As in Erlang, a loop of broadcasts stalls for all nodes once the queue for a node on a dead host is full. It continues
+// when that node is considered down, which takes about a minute unless node.Config.HostTimeout is set.
 func (ps *PubSub) Broadcast(ctx context.Context, topic string, message any) error {
 	var encoded etf.Raw
 	err := etf.Convert(message, &encoded)
