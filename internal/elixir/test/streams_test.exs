@@ -189,8 +189,11 @@ defmodule Gonode.StreamsTest do
     assert uploaded(:import, Enum.to_list(1..200), refusal) == expected
   end
 
-  test "after a slow reply, a gradual upload goes on for a second before it asks again" do
-    task = upload(:import, fn -> Files.import(Stream.interval(100)) end)
+  test "at a distance, a gradual upload goes on for a second before it asks again" do
+    task = start(fn -> Files.import(Stream.interval(100)) end)
+    assert_receive {:"$gen_call", opener, {:import, :upload}}
+    Process.sleep(200)
+    GenServer.reply(opener, {:upload, self(), @room})
     assert_receive {:"$gen_call", from, :more}
     Process.sleep(200)
     replied = System.monotonic_time(:millisecond)
@@ -200,6 +203,18 @@ defmodule Gonode.StreamsTest do
     assert System.monotonic_time(:millisecond) - replied >= 1000
     assert result(task) == {:ok, :enough}
     refute_received {:item, 12}
+  end
+
+  test "a busy function doesn't look distant, so its result arrives before the source pauses" do
+    paused = Stream.repeatedly(fn -> Process.sleep(:infinity) end)
+    source = Stream.concat(Stream.take(Stream.interval(450), 3), paused)
+    task = upload(:import, fn -> Files.import(source) end)
+    assert_receive {:"$gen_call", from, :more}
+    Process.sleep(200)
+    GenServer.reply(from, {:more, @room})
+
+    answer(:more, {:ok, :enough})
+    assert result(task) == {:ok, :enough}
   end
 
   test "an upload ends when the function returns early, or when its source raises" do

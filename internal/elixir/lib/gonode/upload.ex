@@ -20,8 +20,9 @@ defmodule Gonode.Upload do
   @overhead 256
 
   # After this many milliseconds, the sender asks whether the function has returned early.
-  # Asking takes a round trip, so the interval grows by ten times the last wait. It has a maximum,
-  # because a busy function causes long waits too.
+  # Asking takes a round trip, so the interval grows by ten times the last wait. A busy function
+  # causes long waits too, so the interval has a maximum, and a wait counts only up to the time
+  # that it took to open the upload.
   @min_check_interval 50
   @max_check_interval 1000
 
@@ -37,10 +38,12 @@ defmodule Gonode.Upload do
     index = options[:bytes] || options[:items]
     data = elem(request, index)
     request = put_elem(request, index, :upload)
+    began = System.monotonic_time(:millisecond)
 
     case Transport.dispatch(client, request, [opens: true] ++ options) do
       {:upload, pid, room} ->
-        upload = {StreamProcess.monitor(pid), options[:timeout] || :infinity}
+        opening = System.monotonic_time(:millisecond) - began
+        upload = {StreamProcess.monitor(pid), options[:timeout] || :infinity, opening}
         run(upload, data, room, if(options[:bytes], do: &send_bytes/3, else: &send_items/3))
 
       reply ->
@@ -50,7 +53,7 @@ defmodule Gonode.Upload do
 
   # The functions that send data return `{:cont, room}`, or `{:halt, reply}` if the Go function
   # has returned early.
-  defp run({stream, timeout} = upload, data, bytes, send_data) do
+  defp run({stream, timeout, _opening} = upload, data, bytes, send_data) do
     case send_data.(upload, data, granted(bytes, 0)) do
       {:cont, _room} -> result(StreamProcess.call(stream, :eof, timeout))
       {:halt, reply} -> result(reply)
@@ -129,7 +132,8 @@ defmodule Gonode.Upload do
     send_message(upload, {:item, item}, :erlang.external_size(item), room)
   end
 
-  defp send_message({{pid, _monitor}, _timeout} = upload, message, size, {bytes, check_at}) do
+  defp send_message(upload, message, size, {bytes, check_at}) do
+    {{pid, _monitor}, _timeout, _opening} = upload
     send(pid, message)
     bytes = bytes - size - @overhead
 
@@ -138,12 +142,16 @@ defmodule Gonode.Upload do
       else: request_room(upload, :more)
   end
 
-  defp request_room({stream, timeout}, request) do
+  defp request_room({stream, timeout, opening}, request) do
     asked_at = System.monotonic_time(:millisecond)
 
     case StreamProcess.call(stream, request, timeout) do
-      {:more, bytes} -> {:cont, granted(bytes, System.monotonic_time(:millisecond) - asked_at)}
-      reply -> {:halt, reply}
+      {:more, bytes} ->
+        waited = System.monotonic_time(:millisecond) - asked_at
+        {:cont, granted(bytes, min(waited, opening))}
+
+      reply ->
+        {:halt, reply}
     end
   end
 
