@@ -25,7 +25,7 @@ func TestRulesForgetNodesThatAreGone(t *testing.T) {
 	require.Empty(t, r.nodes)
 	require.Empty(t, r.failed)
 	require.Empty(t, r.groupPairs)
-	require.Zero(t, r.probesInFlight)
+	require.Zero(t, r.window.inFlight)
 }
 
 // Two requests can be about the same pair. Once the first has returned, the nodes may be removed before the second does.
@@ -43,7 +43,7 @@ func TestRulesAcceptResultForRemovedNodes(t *testing.T) {
 			rules.Tick(now)
 			require.Empty(t, rules.nodes)
 		}
-		require.Zero(t, rules.probesInFlight)
+		require.Zero(t, rules.window.inFlight)
 	}
 }
 

@@ -205,7 +205,7 @@ func (d *deployment) requireIdle(rules *Rules) {
 	orders := rules.Tick(d.now)
 	require.Empty(t, orders.Requests)
 	require.Zero(t, orders.Wake)
-	require.Zero(t, rules.probesInFlight, "probesInFlight")
+	require.Zero(t, rules.window.inFlight, "inFlight")
 	require.Zero(t, rules.splits, "splits")
 	require.Zero(t, len(rules.failed), "failed")
 	require.Zero(t, len(rules.groupPairs), "groupPairs")

@@ -63,20 +63,20 @@ func (rules *Rules) forgetConnected() {
 
 // reportPartitions records a decision for each new partition.
 func (rules *Rules) reportPartitions(groups []*group, now time.Time) {
-	for _, x := range rules.groupPairs {
-		if x.reported || !x.isPartition() {
+	for _, relation := range rules.groupPairs {
+		if relation.reported || !relation.isPartition() {
 			continue
 		}
-		x.reported = true
-		topology := x.topology()
+		relation.reported = true
+		topology := relation.topology()
 		text := rules.partition(topology, groups).list()
 		if text == "" || text == rules.reported[topology] { // another group pair has reported this partition
 			continue
 		}
 		rules.reported[topology] = text
 		rules.decisions = append(rules.decisions, events.Decision{
-			Time: now, Kind: KindApart, Node: x.tried.Node, Peer: x.tried.Peer, Source: topology,
-			Reason: x.tried.Reason + "; these parts of the cluster can't reach each other: " + text,
+			Time: now, Kind: KindApart, Node: relation.tried.Node, Peer: relation.tried.Peer, Source: topology,
+			Reason: relation.tried.Reason + "; these parts of the cluster can't reach each other: " + text,
 		})
 	}
 }
@@ -102,12 +102,12 @@ func (rules *Rules) reportFailedPairs(groups []*group, now time.Time) {
 
 // isUndecided reports whether a and b are in different groups that are still being probed, with no success so far.
 func (rules *Rules) isUndecided(a, b *node, groups []*group) bool {
-	g := groupWith(a, groups)
-	h := groupWith(b, groups)
-	if g == nil || h == nil || g == h {
+	groupOfA := groupWith(a, groups)
+	groupOfB := groupWith(b, groups)
+	if groupOfA == nil || groupOfB == nil || groupOfA == groupOfB {
 		return false
 	}
-	return rules.anyBusy(g, h) && !rules.anyConnectable(g, h)
+	return rules.anyBusy(groupOfA, groupOfB) && !rules.anyConnectable(groupOfA, groupOfB)
 }
 
 // groupWith returns the group of which n is a member, or nil.
@@ -155,8 +155,8 @@ func Incompatible(a, b int) string {
 	return ""
 }
 
-func (rules *Rules) reportDuplicateName(n *node, d *nameConflict, now time.Time) {
-	if now.Sub(d.since) > firstWait { // already reported
+func (rules *Rules) reportDuplicateName(n *node, conflict *nameConflict, now time.Time) {
+	if now.Sub(conflict.since) > firstWait { // already reported
 		return
 	}
 	rules.decisions = append(rules.decisions, events.Decision{

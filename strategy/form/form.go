@@ -14,6 +14,11 @@
 // The connections between nodes are never closed, except for those that a probe has opened. Such a connection must close
 // even if the application has begun to use it, because it can't become visible.
 //
+// The successful probes between two groups of connected nodes form a round, and expire together. A round ends when no success
+// has arrived for two seconds, plus the time that one probe takes at that distance, plus 20 ms for each node. Nodes that have come
+// up since it began don't extend it, and each result is used for only one connection. docs/design.md follows a join through
+// the code.
+//
 // Special cases are handled as follows:
 //
 //   - If two nodes can't connect, one of them stays out of the cluster. Their ports are checked about once a second,
@@ -134,13 +139,4 @@ const (
 	fastRetryFor   = 10 * time.Minute       // how long fastRetryWait applies; after that, firstWait does
 	waitPerPair    = 20 * time.Millisecond  // the retry delay is at least this times the number of failed pairs
 	conflictDelay  = 500 * time.Millisecond // time allowed for the other side to confirm a one-sided connection
-)
-
-// These constants control how many pairs are probed concurrently. The number grows after quick probes and
-// shrinks after slow ones, because overloaded nodes don't respond in time.
-const (
-	minPairs   = 100
-	maxPairs   = 100_000
-	quickProbe = 500 * time.Millisecond
-	slowProbe  = time.Second
 )

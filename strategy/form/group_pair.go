@@ -34,6 +34,23 @@ type groupPair struct {
 // pair of nodes, so if only a few pairs are blocked, one of the attempts is likely to succeed.
 const partitionAttempts = 3
 
+// pairState is what the rules have learned about the network between two groups.
+//
+//	             they have met before, or
+//	             probes fail and none succeeds
+//	pairUnknown ───────────────────────────────▶ pairSplit
+//	     │                                       ▲   │   ▲
+//	     │ some probes     ┌─────────────────────┘   │   │ probes fail and none
+//	     │ succeed, and    │ every pair   an attempt │   │ succeeds, which counts
+//	     │ others fail     │ has failed     succeeds │   │ as a refusal
+//	     ▼                 │                         ▼   │
+//	pairPartial ───────────┘                     pairReached
+//	     ▲                                           │
+//	     └───────────────────────────────────────────┘
+//	                    a probe succeeds
+//
+// In every state but pairSplit, all pairs are probed, and the groups are joined once checkJoin has the results that it needs. A
+// join returns the state to pairUnknown, and so does resetHealed.
 type pairState int
 
 const (
@@ -47,71 +64,71 @@ const (
 func keyOf(smaller, larger *group) [2]string { return [2]string{larger.first.Name, smaller.first.Name} }
 
 // nextJoin returns the earliest time at which the groups may be joined. The delay doubles each time they split again.
-func (x *groupPair) nextJoin() time.Time {
-	if x.joins == 0 {
+func (relation *groupPair) nextJoin() time.Time {
+	if relation.joins == 0 {
 		return time.Time{}
 	}
-	return x.joined.Add(min(firstWait<<min(x.joins, 10), maxWait))
+	return relation.joined.Add(min(firstWait<<min(relation.joins, 10), maxWait))
 }
 
 // recordJoin counts a join of the groups.
-func (x *groupPair) recordJoin(now time.Time) {
-	x.joins++
-	x.joined = now
-	x.reset()
+func (relation *groupPair) recordJoin(now time.Time) {
+	relation.joins++
+	relation.joined = now
+	relation.reset()
 }
 
 // reset discards what kept the groups apart.
-func (x *groupPair) reset() {
-	x.state = pairUnknown
-	x.retry = retry{}
-	x.same = nil
-	x.disturbed = ""
+func (relation *groupPair) reset() {
+	relation.state = pairUnknown
+	relation.retry = retry{}
+	relation.same = nil
+	relation.disturbed = ""
 }
 
 // topology returns the topology under which the groups are reported. It returns "" once the smaller group's first node is
 // no longer listed, because a groupPair outlives its nodes.
-func (x *groupPair) topology() string {
-	if x.groups[0].Topology == "" {
+func (relation *groupPair) topology() string {
+	if relation.groups[0].Topology == "" {
 		return ""
 	}
-	return x.shared
+	return relation.shared
 }
 
 // isPartition reports whether enough attempts have failed to report the groups as a partition. That remains true while
 // the groups are probed after the network has recovered, which can take many seconds.
-func (x *groupPair) isPartition() bool {
-	return x.state != pairUnknown && x.failures >= partitionAttempts && x.tried.Node != ""
+func (relation *groupPair) isPartition() bool {
+	return relation.state != pairUnknown && relation.failures >= partitionAttempts && relation.tried.Node != ""
 }
 
-// groupPairOf returns the groupPair for g and h, creating it if necessary. h must be at least as large as g.
-func (rules *Rules) groupPairOf(g, h *group, now time.Time) *groupPair {
-	key := keyOf(g, h)
-	x := rules.groupPairs[key]
-	if x == nil {
-		x = &groupPair{groups: [2]*node{g.first, h.first}}
-		if before := rules.groupPairs[keyOf(h, g)]; before != nil { // g used to be the larger group
-			x.retry.since = before.retry.since
+// groupPairOf returns the groupPair for two groups, creating it if necessary. The groups may have the same size.
+func (rules *Rules) groupPairOf(smaller, larger *group, now time.Time) *groupPair {
+	key := keyOf(smaller, larger)
+	relation := rules.groupPairs[key]
+	if relation == nil {
+		relation = &groupPair{groups: [2]*node{smaller.first, larger.first}}
+		if before := rules.groupPairs[keyOf(larger, smaller)]; before != nil { // the smaller group used to be the larger one
+			relation.retry.since = before.retry.since
 		}
-		rules.groupPairs[key] = x
+		rules.groupPairs[key] = relation
 	}
-	x.compared = now
-	x.shared = sharedTopology(g, h)
-	if x.joined.Before(latest(g.first.Up, h.first.Up)) {
-		x.joins = 0 // one of the first nodes has reconnected since the last join, so reset the backoff
+	relation.compared = now
+	relation.shared = sharedTopology(smaller, larger)
+	if relation.joined.Before(latest(smaller.first.Up, larger.first.Up)) {
+		relation.joins = 0 // one of the first nodes has reconnected since the last join, so reset the backoff
 	}
-	return x
+	return relation
 }
 
 // resetHealed resets the group pairs that have become one cluster under another key, or without the rules. Otherwise, their
 // next partition would be taken for the outcome of the last probes.
 func (rules *Rules) resetHealed(groups []*group) {
-	for _, x := range rules.groupPairs {
-		if x.state == pairUnknown {
+	for _, relation := range rules.groupPairs {
+		if relation.state == pairUnknown {
 			continue
 		}
-		if g := groupWith(x.groups[0], groups); g != nil && g.missingPair == nil && g.members.Has(x.groups[1].id) {
-			x.reset()
+		if g := groupWith(relation.groups[0], groups); g != nil && g.missingPair == nil && g.members.Has(relation.groups[1].id) {
+			relation.reset()
 		}
 	}
 }
@@ -119,10 +136,10 @@ func (rules *Rules) resetHealed(groups []*group) {
 // forgetGroupPairs removes the group pairs that haven't been used for a minute, and updates rules.splits.
 func (rules *Rules) forgetGroupPairs(now time.Time) {
 	rules.splits = 0
-	for key, x := range rules.groupPairs {
-		if now.Sub(x.compared) > time.Minute {
+	for key, relation := range rules.groupPairs {
+		if now.Sub(relation.compared) > time.Minute {
 			delete(rules.groupPairs, key)
-		} else if x.state == pairSplit {
+		} else if relation.state == pairSplit {
 			rules.splits++
 		}
 	}
@@ -130,71 +147,71 @@ func (rules *Rules) forgetGroupPairs(now time.Time) {
 
 // removeFromGroupPairs deletes every reference to n from the group pairs.
 func (rules *Rules) removeFromGroupPairs(n *node) {
-	for key, x := range rules.groupPairs {
-		x.harmless.Remove(n.id)
-		x.same.Remove(n.id)
-		if x.conflict.involves(n) {
-			x.conflict = nameConflict{}
+	for key, relation := range rules.groupPairs {
+		relation.harmless.Remove(n.id)
+		relation.same.Remove(n.id)
+		if relation.conflict.involves(n) {
+			relation.conflict = nameConflict{}
 		}
-		if slices.Contains(x.groups[:], n) {
+		if slices.Contains(relation.groups[:], n) {
 			delete(rules.groupPairs, key)
 		}
 	}
 }
 
-// split puts x in state pairSplit, which assumes that no node in g can connect to a node in h.
-func (rules *Rules) split(x *groupPair, g, h *group, now time.Time) {
-	if x.state == pairReached {
-		x.retry.refuse(now)
+// split puts two groups in state pairSplit, which assumes that no node in one can connect to a node in the other.
+func (rules *Rules) split(relation *groupPair, smaller, larger *group, now time.Time) {
+	if relation.state == pairReached {
+		relation.retry.refuse(now)
 	}
-	if x.retry.since.IsZero() {
-		x.retry.since = now
+	if relation.retry.since.IsZero() {
+		relation.retry.since = now
 	}
-	x.state = pairSplit
-	x.retry.met = rules.haveMet(g, h)
-	x.retry.next = now
-	if x.retry.refused {
-		x.retry.next = now.Add(rules.wait(x.retry, now))
+	relation.state = pairSplit
+	relation.retry.met = rules.haveMet(smaller, larger)
+	relation.retry.next = now
+	if relation.retry.refused {
+		relation.retry.next = now.Add(rules.wait(relation.retry, now))
 	}
-	x.reported = false
-	x.failures = 0
-	if rules.allFail(g, h) {
-		x.failures = partitionAttempts
+	relation.reported = false
+	relation.failures = 0
+	if rules.allFail(smaller, larger) {
+		relation.failures = partitionAttempts
 	}
-	for _, f := range rules.failedBetween(g, h) { // report one partition instead of each pair
+	for _, f := range rules.failedBetween(smaller, larger) { // report one partition instead of each pair
 		if f.reason != "" {
-			x.tried = Pair{f.a.Name, f.b.Name, f.reason}
+			relation.tried = Pair{f.a.Name, f.b.Name, f.reason}
 		}
 		rules.forgetFailure(f.a, f.b)
 	}
 }
 
 // tryOnePair tests whether a random node in one group can reach a random node in the other, if an attempt is due.
-func (rules *Rules) tryOnePair(x *groupPair, g, h *group, o *Orders) verdict {
-	if sizes := [2]int{g.size, h.size}; sizes != x.sizes { // a group has changed, so an attempt may succeed now
-		if x.sizes != [2]int{} && !x.retry.refused {
-			x.failures = 0
-			x.retry.next = o.now
+func (rules *Rules) tryOnePair(relation *groupPair, smaller, larger *group, orders *Orders) verdict {
+	if sizes := [2]int{smaller.size, larger.size}; sizes != relation.sizes { // a group has changed, so an attempt may succeed now
+		if relation.sizes != [2]int{} && !relation.retry.refused {
+			relation.failures = 0
+			relation.retry.next = orders.now
 		}
-		x.sizes = sizes
+		relation.sizes = sizes
 	}
-	if !o.due(x.retry.next) {
+	if !orders.due(relation.retry.next) {
 		return blocked
 	}
-	from := rules.pick(g.members)
-	to := rules.pick(h.members)
+	from := rules.pick(smaller.members)
+	to := rules.pick(larger.members)
 	if rules.random() < 0.5 {
 		from, to = to, from
 	}
 	if from.busy.Has(to.id) {
-		o.wakeAt(o.now.Add(fastRetryWait))
+		orders.wakeAt(orders.now.Add(fastRetryWait))
 		return blocked
 	}
 	kind := Reach
-	if x.retry.refused {
+	if relation.retry.refused {
 		kind = Probe
 	}
-	rules.try(&x.retry, Request{Kind: kind, groups: x}, from, to, o)
+	rules.try(&relation.retry, Request{Kind: kind, groups: relation}, from, to, orders)
 	return blocked
 }
 
@@ -212,20 +229,20 @@ func (rules *Rules) pick(s bitset.Set) *node {
 
 // triedOnePair handles the result of an attempt to reach one node of another group.
 func (rules *Rules) triedOnePair(q Request, to *node, a Answer, now time.Time) {
-	x := q.groups
-	if x.state != pairSplit {
+	relation := q.groups
+	if relation.state != pairSplit {
 		return
 	}
 	from := rules.nodes[q.From]
 	if !slices.Contains(a.Reached, to.Name) {
-		x.tried = Pair{from.Name, to.Name, failureReason(from, to, a.Reason)}
-		x.failures++
+		relation.tried = Pair{from.Name, to.Name, failureReason(from, to, a.Reason)}
+		relation.failures++
 		return
 	}
 	if q.Kind == Probe {
 		rules.handleProbeResult(q, to, a, nil, now)
 	}
-	x.state = pairReached
+	relation.state = pairReached
 	for _, other := range rules.groupPairs { // the network may have recovered, so retry other split groups now
 		if other.state == pairSplit && !other.retry.refused {
 			other.retry.next = now

@@ -139,22 +139,22 @@ func (rules *Rules) missing(g *group, n *node) bitset.Set {
 // connectMissingPairs connects members of a group that aren't connected to each other, if Erlang's global module hasn't
 // done so. If g.strict is set, it connects none of these pairs until all of them can connect. The reason is that each new
 // connection makes global try the other pairs, and if one of them fails, global disconnects healthy nodes.
-func (rules *Rules) connectMissingPairs(g *group, o *Orders) {
-	if g.missingPair == nil || !o.due(g.ready) {
+func (rules *Rules) connectMissingPairs(g *group, orders *Orders) {
+	if g.missingPair == nil || !orders.due(g.ready) {
 		return
 	}
 	result := ready
 	plan := rules.newPlan()
 	for id := range g.members.All() {
-		result = max(result, rules.planMissingPairs(g, rules.ids[id], plan, o))
+		result = max(result, rules.planMissingPairs(g, rules.ids[id], plan, orders))
 	}
 	if result == ready || !g.strict {
-		rules.requestConnections(plan, o)
+		rules.requestConnections(plan, orders)
 	}
 }
 
 // planMissingPairs adds the missing pairs of n that can connect to the plan, and probes or retries the others.
-func (rules *Rules) planMissingPairs(g *group, n *node, plan plan, o *Orders) verdict {
+func (rules *Rules) planMissingPairs(g *group, n *node, plan plan, orders *Orders) verdict {
 	result := ready
 	var unknown []*node
 	for id := range rules.missing(g, n).All() {
@@ -162,7 +162,7 @@ func (rules *Rules) planMissingPairs(g *group, n *node, plan plan, o *Orders) ve
 			continue
 		}
 		m := rules.ids[id]
-		globalIsDone := o.due(latest(n.changedAt, m.changedAt).Add(reconnectAfter))
+		globalIsDone := orders.due(latest(n.changedAt, m.changedAt).Add(reconnectAfter))
 		f := rules.failed[pairOf(n, m)]
 		switch {
 		case !globalIsDone, n.busy.Has(id):
@@ -173,14 +173,14 @@ func (rules *Rules) planMissingPairs(g *group, n *node, plan plan, o *Orders) ve
 			plan.add(m, n)
 		case f != nil:
 			result = blocked
-			rules.retry(f, o)
+			rules.retry(f, orders)
 		default:
 			unknown = append(unknown, m)
 		}
 	}
 	if len(unknown) > 0 {
 		result = max(result, pending)
-		rules.ask(o, Request{Kind: Probe}, n, unknown...)
+		rules.ask(orders, Request{Kind: Probe}, n, unknown...)
 	}
 	return result
 }

@@ -69,9 +69,9 @@ func (rules *Rules) reportDroppedLinks(now time.Time) {
 			f.disturbed = rules.reportIfBothDropped(f.a, f.b, now)
 		}
 	}
-	for _, x := range rules.groupPairs {
-		if x.state == pairSplit && x.isPartition() && x.disturbed == "" {
-			x.disturbed = rules.reportIfBothDropped(rules.nodes[x.tried.Node], rules.nodes[x.tried.Peer], now)
+	for _, relation := range rules.groupPairs {
+		if relation.state == pairSplit && relation.isPartition() && relation.disturbed == "" {
+			relation.disturbed = rules.reportIfBothDropped(rules.nodes[relation.tried.Node], rules.nodes[relation.tried.Peer], now)
 		}
 	}
 }

@@ -238,7 +238,7 @@ func (rules *Rules) probeUnknown(from *node, to bitset.Set, orders *Orders) verd
 			unknown = append(unknown, rules.ids[id])
 		}
 	}
-	if len(unknown) > 0 && rules.mayProbe(orders, len(unknown)) {
+	if len(unknown) > 0 && rules.window.admits(orders, len(unknown)) {
 		rules.ask(orders, Request{Kind: Probe}, from, unknown...)
 	}
 	return result
@@ -247,8 +247,7 @@ func (rules *Rules) probeUnknown(from *node, to bitset.Set, orders *Orders) verd
 // connect asks a node to connect to the given nodes. From now on, they count as part of its group.
 func (rules *Rules) connect(orders *Orders, from *node, to []*node) {
 	for _, peer := range to {
-		from.joining.Add(peer.id)
-		peer.joining.Add(from.id)
+		addPair(joiningSet, from, peer)
 		forgetConnectable(from, peer) // if they disconnect again, the network may have changed
 	}
 	rules.ask(orders, Request{Kind: Connect}, from, to...)
@@ -263,8 +262,7 @@ func (rules *Rules) handleConnectResult(from, to *node, reached bool, err error,
 			return
 		}
 	}
-	from.joining.Remove(to.id)
-	to.joining.Remove(from.id)
+	removePair(joiningSet, from, to)
 	if !reached && err == nil {
 		rules.fail(from, to, "", now)
 	}

@@ -53,18 +53,18 @@ func (n *node) stalePeers() bitset.Set {
 	return n.predecessor.peers
 }
 
-func (d *nameConflict) involves(n *node) bool {
-	return d.node == n || d.sides[0].asked == n || d.sides[1].asked == n
+func (conflict *nameConflict) involves(n *node) bool {
+	return conflict.node == n || conflict.sides[0].asked == n || conflict.sides[1].asked == n
 }
 
 // identified records the identity that a queried node returned.
-func (d *nameConflict) identified(asked *node, a Answer) {
+func (conflict *nameConflict) identified(asked *node, a Answer) {
 	// On OTP 23, a handshake doesn't replace a stale connection, but stalls until that has timed out.
 	if len(a.Reached) > 0 && asked.view.Release >= 25 {
-		d.moved.Add(asked.id)
+		conflict.moved.Add(asked.id)
 	}
-	for i := range d.sides {
-		if s := &d.sides[i]; s.asked == asked {
+	for i := range conflict.sides {
+		if s := &conflict.sides[i]; s.asked == asked {
 			s.id = a.ID
 			s.known = true
 		}
@@ -74,7 +74,7 @@ func (d *nameConflict) identified(asked *node, a Answer) {
 // compareNames finds one-sided connections: a node in group g reports a connection to a node in another group, but that
 // node doesn't report it. g may really be connected to a different node with the same name, and a node that joins g would
 // then connect to the wrong one. So g can't be joined until both sides agree.
-func (rules *Rules) compareNames(groups []*group, o *Orders) {
+func (rules *Rules) compareNames(groups []*group, orders *Orders) {
 	groupIndex := make([]int, len(rules.ids)) // for each node ID, the index of its group plus one
 	for i, g := range groups {
 		for id := range g.members.All() {
@@ -90,20 +90,20 @@ func (rules *Rules) compareNames(groups []*group, o *Orders) {
 			g.disputed = rules.ids[id]
 			larger := groups[min(i, j)]
 			smaller := groups[max(i, j)]
-			x := rules.groupPairOf(smaller, larger, o.now)
-			if shared := smaller.all.And(larger.all).Without(x.harmless); !shared.Empty() {
-				rules.checkNameConflict(x, smaller, larger, shared, o)
+			relation := rules.groupPairOf(smaller, larger, orders.now)
+			if shared := smaller.all.And(larger.all).Without(relation.harmless); !shared.Empty() {
+				rules.checkNameConflict(relation, smaller, larger, shared, orders)
 			}
 		}
 	}
 }
 
-// compareOutsiders checks for name conflicts among the non-members that only one of g and h is connected to. The other group
+// compareOutsiders checks for name conflicts among the non-members that only one of two groups is connected to. The other one
 // must reach the same node under that name. Nodes that have reported their own view are skipped; see compareNames.
-func (rules *Rules) compareOutsiders(x *groupPair, g, h *group, o *Orders) verdict {
+func (rules *Rules) compareOutsiders(relation *groupPair, smaller, larger *group, orders *Orders) verdict {
 	var withoutView bitset.Set
-	outsiders := g.all.Or(h.all).Without(g.members).Without(h.members)
-	for id := range outsiders.Without(x.same).Without(x.harmless).All() {
+	outsiders := smaller.all.Or(larger.all).Without(smaller.members).Without(larger.members)
+	for id := range outsiders.Without(relation.same).Without(relation.harmless).All() {
 		if n := rules.ids[id]; !n.hasView && !n.notErlang {
 			withoutView.Add(id)
 		}
@@ -111,38 +111,38 @@ func (rules *Rules) compareOutsiders(x *groupPair, g, h *group, o *Orders) verdi
 	if withoutView.Empty() {
 		return ready
 	}
-	return rules.checkNameConflict(x, g, h, withoutView, o)
+	return rules.checkNameConflict(relation, smaller, larger, withoutView, orders)
 }
 
-// checkNameConflict picks one of the given names, and checks whether it refers to the same node in g and in h.
-func (rules *Rules) checkNameConflict(x *groupPair, g, h *group, names bitset.Set, o *Orders) verdict {
-	d := &x.conflict
-	if d.node == nil || !names.Has(d.node.id) {
-		*d = newNameConflict(rules.first(names), g, h, o.now)
+// checkNameConflict picks one of the given names, and checks whether it refers to the same node in both groups.
+func (rules *Rules) checkNameConflict(relation *groupPair, smaller, larger *group, names bitset.Set, orders *Orders) verdict {
+	conflict := &relation.conflict
+	if conflict.node == nil || !names.Has(conflict.node.id) {
+		*conflict = newNameConflict(rules.first(names), smaller, larger, orders.now)
 	}
-	if !o.due(d.next) || d.node.busy.Overlaps(d.node.stalePeers()) {
+	if !orders.due(conflict.next) || conflict.node.busy.Overlaps(conflict.node.stalePeers()) {
 		return pending
 	}
-	rules.identify(x, g, &d.sides[0], o)
-	rules.identify(x, h, &d.sides[1], o)
-	if d.sides[0].known && d.sides[1].known {
-		rules.resolveNameConflict(x, g, h, o)
+	rules.identify(relation, smaller, &conflict.sides[0], orders)
+	rules.identify(relation, larger, &conflict.sides[1], orders)
+	if conflict.sides[0].known && conflict.sides[1].known {
+		rules.resolveNameConflict(relation, smaller, larger, orders)
 	}
 	return pending
 }
 
-func newNameConflict(n *node, g, h *group, now time.Time) nameConflict {
+func newNameConflict(n *node, smaller, larger *group, now time.Time) nameConflict {
 	start := now
-	if !g.all.Has(n.id) || !h.all.Has(n.id) {
+	if !smaller.all.Has(n.id) || !larger.all.Has(n.id) {
 		// Only one group is connected to the node, so give the local node time to connect to it first.
-		start = latest(g.first.Up, h.first.Up)
+		start = latest(smaller.first.Up, larger.first.Up)
 	}
 	return nameConflict{node: n, since: now, next: start.Add(conflictDelay)}
 }
 
-// identify finds out which node the name in x.conflict refers to in group g, and stores the result in s.
-func (rules *Rules) identify(x *groupPair, g *group, s *identity, o *Orders) {
-	n := x.conflict.node
+// identify finds out which node the name in relation.conflict refers to in group g, and stores the result in s.
+func (rules *Rules) identify(relation *groupPair, g *group, s *identity, orders *Orders) {
+	n := relation.conflict.node
 	if s.known {
 		return
 	}
@@ -157,7 +157,7 @@ func (rules *Rules) identify(x *groupPair, g *group, s *identity, o *Orders) {
 	if stalePeers := n.stalePeers().And(g.members); !stalePeers.Empty() {
 		s.asked = rules.first(stalePeers)
 		for id := range stalePeers.All() {
-			rules.ask(o, Request{Kind: Identify, groups: x, orReach: true}, rules.ids[id], n)
+			rules.ask(orders, Request{Kind: Identify, groups: relation, orReach: true}, rules.ids[id], n)
 		}
 		return
 	}
@@ -167,43 +167,43 @@ func (rules *Rules) identify(x *groupPair, g *group, s *identity, o *Orders) {
 		kind = Visit
 		s.asked = rules.first(g.members)
 	}
-	rules.ask(o, Request{Kind: kind, groups: x}, s.asked, n)
+	rules.ask(orders, Request{Kind: kind, groups: relation}, s.asked, n)
 }
 
 // resolveNameConflict compares the identities that the two groups have reported.
-func (rules *Rules) resolveNameConflict(x *groupPair, g, h *group, o *Orders) {
-	d := &x.conflict
-	n := d.node
+func (rules *Rules) resolveNameConflict(relation *groupPair, smaller, larger *group, orders *Orders) {
+	conflict := &relation.conflict
+	n := conflict.node
 	wait := firstWait
-	a, b := d.sides[0].id, d.sides[1].id
-	isShared := g.all.Has(n.id) && h.all.Has(n.id)
-	isOutsider := !g.members.Has(n.id) && !h.members.Has(n.id)
-	stalePeers := n.stalePeers().And(g.members.Or(h.members))
+	a, b := conflict.sides[0].id, conflict.sides[1].id
+	isShared := smaller.all.Has(n.id) && larger.all.Has(n.id)
+	isOutsider := !smaller.members.Has(n.id) && !larger.members.Has(n.id)
+	stalePeers := n.stalePeers().And(smaller.members.Or(larger.members))
 	switch {
 	case a != 0 && b != 0 && a != b:
 		n.predecessor = predecessor{} // it is alive, so a later pause must not cost it its place
-		rules.reportDuplicateName(n, d, o.now)
-		wait = min(max(o.now.Sub(d.since), firstWait), maxWait)
+		rules.reportDuplicateName(n, conflict, orders.now)
+		wait = min(max(orders.now.Sub(conflict.since), firstWait), maxWait)
 	case a == b && !isShared: // only one group is connected to n
-		x.same.Add(n.id)
+		relation.same.Add(n.id)
 		wait = 0
 	case isOutsider && n.predecessor.isReplaced(a, b):
 		// The join would make global connect the new node to members that haven't lost the earlier one. So wait until they
 		// have, or until the new node is a member and can take its place.
 	case isOutsider: // n needn't prevent the join
-		x.harmless.Add(n.id)
+		relation.harmless.Add(n.id)
 		wait = 0
 	case a == b: // n is connected to both groups, but its view is outdated, so request a new one
 		n.view.Version = 0
 		n.watching = false
-	case !stalePeers.Empty() && stalePeers.Without(d.moved).Empty():
+	case !stalePeers.Empty() && stalePeers.Without(conflict.moved).Empty():
 		// Nobody reaches the earlier node, and no member would dial its address again. A handshake with the new node replaces the
 		// stale connections all at once. If they timed out one by one, a member could reconnect too early, which blocks global.
-		rules.probeUnknown(n, stalePeers, o)
+		rules.probeUnknown(n, stalePeers, orders)
 	default:
 		// One group is still connected to an earlier node with n's name, whose machine failed. When that connection times
 		// out, global makes all nodes disconnect from any node with that name, so the new node must not join until then.
 	}
-	*d = nameConflict{node: n, since: d.since, next: o.now.Add(wait)}
-	o.wakeAt(d.next)
+	*conflict = nameConflict{node: n, since: conflict.since, next: orders.now.Add(wait)}
+	orders.wakeAt(conflict.next)
 }

@@ -46,18 +46,18 @@ func (p *Partition) list() string {
 func (rules *Rules) partition(topology string, groups []*group) *Partition {
 	firsts := make(map[*node]bool)
 	p := &Partition{}
-	for _, x := range rules.groupPairs {
-		if x.topology() != topology || !x.isPartition() {
+	for _, relation := range rules.groupPairs {
+		if relation.topology() != topology || !relation.isPartition() {
 			continue
 		}
-		for _, first := range x.groups {
+		for _, first := range relation.groups {
 			firsts[first] = true
 		}
-		if p.Since.IsZero() || x.retry.since.Before(p.Since) {
-			p.Since = x.retry.since.UTC()
+		if p.Since.IsZero() || relation.retry.since.Before(p.Since) {
+			p.Since = relation.retry.since.UTC()
 		}
-		if p.Tried.Node == "" || x.tried.compare(p.Tried) < 0 {
-			p.Tried = x.tried
+		if p.Tried.Node == "" || relation.tried.compare(p.Tried) < 0 {
+			p.Tried = relation.tried
 		}
 	}
 	size := 0

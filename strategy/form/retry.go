@@ -15,33 +15,33 @@ type retry struct {
 }
 
 // refuse records that the nodes refuse to connect although the port is reachable.
-func (x *retry) refuse(now time.Time) {
-	if !x.refused {
-		x.refused = true
-		x.since = now
+func (r *retry) refuse(now time.Time) {
+	if !r.refused {
+		r.refused = true
+		r.since = now
 	}
 }
 
 // wait returns the delay between attempts. While the port is unreachable, the delay stays short: port checks are cheap, and
 // nodes should reconnect soon after an outage. If the nodes refuse each other, it grows, because only an operator can fix that.
-func (rules *Rules) wait(x retry, now time.Time) time.Duration {
-	age := now.Sub(x.since)
-	if x.refused {
+func (rules *Rules) wait(schedule retry, now time.Time) time.Duration {
+	age := now.Sub(schedule.since)
+	if schedule.refused {
 		return min(max(age, firstWait), maxWait)
 	}
 	wait := firstWait
-	if x.met && age < fastRetryFor {
+	if schedule.met && age < fastRetryFor {
 		wait = fastRetryWait
 	}
 	return max(wait, time.Duration(rules.splits+len(rules.failed))*waitPerPair)
 }
 
 // try sends a request for one pair, and schedules the next attempt in case it fails.
-func (rules *Rules) try(x *retry, q Request, from, to *node, o *Orders) {
-	x.next = o.now.Add(rules.wait(*x, o.now))
-	o.wakeAt(x.next)
+func (rules *Rules) try(schedule *retry, q Request, from, to *node, orders *Orders) {
+	schedule.next = orders.now.Add(rules.wait(*schedule, orders.now))
+	orders.wakeAt(schedule.next)
 	q.Patient = true
-	rules.ask(o, q, from, to)
+	rules.ask(orders, q, from, to)
 }
 
 // failedPair is a pair of nodes that can't connect, although other pairs from their groups can.
@@ -86,15 +86,13 @@ func (rules *Rules) failedPairOf(a, b *node, now time.Time) *failedPair {
 	if f == nil {
 		f = &failedPair{a: rules.ids[p[0]], b: rules.ids[p[1]], retry: retry{since: now}}
 		rules.failed[p] = f
-		a.failed.Add(b.id)
-		b.failed.Add(a.id)
+		addPair(failedSet, a, b)
 	}
 	return f
 }
 
 func (rules *Rules) forgetFailure(a, b *node) {
-	a.failed.Remove(b.id)
-	b.failed.Remove(a.id)
+	removePair(failedSet, a, b)
 	delete(rules.failed, pairOf(a, b))
 }
 
@@ -127,7 +125,7 @@ func isMoreSpecific(reason, previous string) bool {
 
 // retry retries a failed pair if an attempt is due. Once both directions have failed, it uses port checks instead of
 // probes until a port responds.
-func (rules *Rules) retry(f *failedPair, o *Orders) {
+func (rules *Rules) retry(f *failedPair, orders *Orders) {
 	from, to := f.turn, f.a
 	if from == f.a {
 		to = f.b
@@ -135,14 +133,14 @@ func (rules *Rules) retry(f *failedPair, o *Orders) {
 	if !from.isMember() {
 		from, to = to, from
 	}
-	if !from.isMember() || from.busy.Has(to.id) || !o.due(f.retry.next) {
+	if !from.isMember() || from.busy.Has(to.id) || !orders.due(f.retry.next) {
 		return
 	}
 	if f.tries == 2 && !f.retry.refused {
-		rules.try(&f.retry, Request{Kind: Reach}, from, to, o)
+		rules.try(&f.retry, Request{Kind: Reach}, from, to, orders)
 		f.turn = to // the next attempt may be due before this one has timed out
-	} else if rules.mayProbe(o, 1) {
-		rules.try(&f.retry, Request{Kind: Probe}, from, to, o)
+	} else if rules.window.admits(orders, 1) {
+		rules.try(&f.retry, Request{Kind: Probe}, from, to, orders)
 	}
 }
 

@@ -17,11 +17,6 @@ type round struct {
 	baseline time.Duration
 }
 
-// nodePair consists of two nodes, in any order.
-type nodePair struct{ a, b *node }
-
-func (p nodePair) involves(n *node) bool { return p.a == n || p.b == n }
-
 // roundKey returns the key in Rules.rounds for a probe between two nodes.
 func roundKey(a, b *node) pair {
 	return pair{min(a.groupID, b.groupID), max(a.groupID, b.groupID)}
@@ -57,8 +52,7 @@ func (rules *Rules) baseline(probe Request) time.Duration {
 // recordConnectable adds a successful probe to its round. baseline is zero unless the probe's duration counts as one.
 func (rules *Rules) recordConnectable(from, to *node, baseline time.Duration, now time.Time) {
 	rules.forgetFailure(from, to)
-	from.connectable.Add(to.id)
-	to.connectable.Add(from.id)
+	addPair(connectableSet, from, to)
 	from.reaches.Add(to.id)
 
 	r := rules.rounds[roundKey(from, to)]
@@ -72,14 +66,6 @@ func (rules *Rules) recordConnectable(from, to *node, baseline time.Duration, no
 	}
 	r.extended = now
 	r.baseline = max(r.baseline, min(baseline, patientTime))
-}
-
-// forgetConnectable discards the successful probes between two nodes.
-func forgetConnectable(a, b *node) {
-	a.connectable.Remove(b.id)
-	a.reaches.Remove(b.id)
-	b.connectable.Remove(a.id)
-	b.reaches.Remove(a.id)
 }
 
 // handleProbeResult handles the result of a probe for one target node. If that node is in neither answer.Reached nor

@@ -19,10 +19,9 @@ type Rules struct {
 	ids        []*node // by ID; nil if the ID is free
 	generation int     // incremented by each Update
 
-	rounds         map[pair]*round // the probes behind node.connectable; see roundKey
-	links          []expiry        // when to remove each pair from node.joining
-	probesInFlight int             // pairs that are being probed
-	window         int             // how many pairs may be probed at the same time
+	rounds map[pair]*round // the probes behind node.connectable; see roundKey
+	links  []expiry        // when to remove each pair from node.joining
+	window window
 
 	failed     map[pair]*failedPair
 	groupPairs map[[2]string]*groupPair
@@ -35,46 +34,6 @@ type Rules struct {
 	skipped   []Skipped
 }
 
-// node holds the state of one node. If the local node isn't connected to it, little more than its name is known.
-type node struct {
-	Member
-	id         int
-	generation int // Rules.generation of the last Update that included it
-
-	view      View
-	hasView   bool       // view was received over the local node's current connection to this node
-	notErlang bool       // it isn't an Erlang node
-	sees      bitset.Set // the nodes that it reports being connected to: view.Nodes as IDs
-	seenBy    bitset.Set // nodes that report being connected to it
-	met       bitset.Set // nodes that it has been connected to
-	changedAt time.Time
-	lostAt    time.Time // when it last lost a connection
-
-	unrequested unrequestedLinks
-	predecessor predecessor
-
-	watching  bool
-	watch     int       // sequence number of the latest Watch
-	watchFrom time.Time // earliest time for the next Watch; delayed after an error
-	failures  int       // consecutive Watch errors
-	watchErr  error     // the error from the last Watch
-
-	slack   time.Duration // extra time for its next probe; see maxSlack
-	groupID int           // the ID of its group's first node at the last tick
-
-	connectable bitset.Set // peers for which a probe has succeeded in either direction
-	reaches     bitset.Set // nodes to which this one can connect
-	busy        bitset.Set // peers with a request in progress
-	joining     bitset.Set // peers that it has just connected to, or is about to
-
-	failed bitset.Set // peers with which it has an entry in Rules.failed
-}
-
-// pair consists of the IDs of two nodes, the lower one first.
-type pair [2]int
-
-func pairOf(a, b *node) pair { return pair{min(a.id, b.id), max(a.id, b.id)} }
-
 // expiry is an entry in Rules.links.
 type expiry struct {
 	nodePair
@@ -85,7 +44,7 @@ type expiry struct {
 func New(random func() float64) *Rules {
 	return &Rules{
 		random:     random,
-		window:     minPairs,
+		window:     window{size: minPairs},
 		nodes:      make(map[string]*node),
 		rounds:     make(map[pair]*round),
 		failed:     make(map[pair]*failedPair),
@@ -143,18 +102,8 @@ func (rules *Rules) Update(members []Member, now time.Time) {
 // reset discards the state that n reported. It is called when the local node connects to n or loses the connection.
 func (rules *Rules) reset(n *node, now time.Time) {
 	rules.setSees(n, nil)
-	n.view = View{}
-	n.unrequested = unrequestedLinks{}
-	n.hasView = false
-	n.notErlang = false
-	n.watching = false
-	n.watchFrom = now
-	n.slack = 0
-	n.failures = 0
-	n.watchErr = nil
-	rules.unlink(n) // a node that restarts has to join again
-	n.changedAt = now
-	n.lostAt = time.Time{}
+	n.session = session{changedAt: now, watchFrom: now}
+	rules.unlink(n)     // a node that restarts has to join again
 	if !n.Up.IsZero() { // n was connected and may have restarted, which would invalidate earlier probes
 		for id := range n.connectable.All() {
 			forgetConnectable(n, rules.ids[id])
@@ -170,22 +119,9 @@ func (rules *Rules) reset(n *node, now time.Time) {
 // unlink clears n's pending joins.
 func (rules *Rules) unlink(n *node) {
 	for id := range n.joining.All() {
-		rules.ids[id].joining.Remove(n.id)
+		removePair(joiningSet, n, rules.ids[id])
 	}
-	n.joining = nil
 	rules.links = slices.DeleteFunc(rules.links, func(e expiry) bool { return e.involves(n) })
-}
-
-// setSees replaces the set of nodes that n is connected to.
-func (rules *Rules) setSees(n *node, sees bitset.Set) {
-	for id := range n.sees.Without(sees).All() {
-		rules.ids[id].seenBy.Remove(n.id)
-		rules.ids[id].predecessor.peers.Remove(n.id)
-	}
-	for id := range sees.Without(n.sees).All() {
-		rules.ids[id].seenBy.Add(n.id)
-	}
-	n.sees = sees
 }
 
 // forget removes the nodes that were missing from the last Update, once no other node is connected to them.
@@ -197,18 +133,14 @@ func (rules *Rules) forget() {
 	}
 }
 
-// isInUse reports whether a connection or a request still refers to n.
-func (n *node) isInUse() bool { return !n.seenBy.Empty() || !n.busy.Empty() || !n.joining.Empty() }
-
 // remove deletes n and every reference to it, so that its ID can be reused.
 func (rules *Rules) remove(n *node) {
 	rules.unlink(n)
 	delete(rules.nodes, n.Name)
 	rules.ids[n.id] = nil
 	for _, other := range rules.nodes {
-		other.met.Remove(n.id)
-		other.connectable.Remove(n.id)
-		other.reaches.Remove(n.id)
+		removePair(metSet, n, other)
+		forgetConnectable(n, other)
 	}
 	for _, r := range rules.rounds {
 		r.results = slices.DeleteFunc(r.results, func(p nodePair) bool { return p.involves(n) })
@@ -233,8 +165,7 @@ func (rules *Rules) Done(q Request, a Answer, err error, now time.Time) {
 	}
 	if q.Kind == Probe {
 		rules.expireRounds(now) // a late result must not revive its round
-		rules.adapt(now.Sub(q.at)-rules.baseline(q), len(q.To))
-		rules.probesInFlight -= len(q.To)
+		rules.window.finish(len(q.To), now.Sub(q.at)-rules.baseline(q))
 	}
 	// A node may have been removed in the meantime. Reach doesn't mark nodes as busy, and if two requests are about the same
 	// pair, the first result clears the mark.
@@ -251,14 +182,11 @@ func (rules *Rules) Done(q Request, a Answer, err error, now time.Time) {
 	}
 }
 
-// awaits reports whether q is n's current Watch.
-func (n *node) awaits(q Request) bool { return n.watching && n.watch == q.watch }
-
 // pairDone handles the result of a request for one of the nodes in q.To.
 func (rules *Rules) pairDone(q Request, to *node, a Answer, err error, now time.Time) {
 	from := rules.nodes[q.From]
 	if q.Kind != Reach {
-		rules.clearBusy(from, to)
+		removePair(busySet, from, to)
 	}
 	switch {
 	case q.Kind == Connect:
@@ -272,22 +200,6 @@ func (rules *Rules) pairDone(q Request, to *node, a Answer, err error, now time.
 	case q.Kind == Reach:
 		rules.reached(from, to, a, now)
 	}
-}
-
-// adapt adjusts rules.window, the limit on concurrent probes. It raises the limit if probes are quick and more than half of the
-// limit is in use, and halves the limit if probes are slow. delay is the time by which a probe has exceeded its baseline.
-func (rules *Rules) adapt(delay time.Duration, pairs int) {
-	switch {
-	case delay > slowProbe:
-		rules.window = max(rules.window/2, minPairs)
-	case delay < quickProbe && rules.probesInFlight > rules.window/2:
-		rules.window = min(rules.window+pairs, maxPairs)
-	}
-}
-
-func (rules *Rules) clearBusy(a, b *node) {
-	a.busy.Remove(b.id)
-	b.busy.Remove(a.id)
 }
 
 // watched handles the result of a Watch request.
@@ -339,12 +251,10 @@ func (rules *Rules) setView(n *node, v View, now time.Time) {
 func (rules *Rules) confirmLinks(n *node) {
 	for id := range n.sees.And(n.seenBy).All() {
 		other := rules.ids[id]
-		n.met.Add(id)
-		other.met.Add(n.id)
+		addPair(metSet, n, other)
 		n.predecessor.peers.Remove(id)
 		if !n.busy.Has(id) {
-			n.joining.Remove(id)
-			other.joining.Remove(n.id)
+			removePair(joiningSet, n, other)
 		}
 	}
 }
@@ -357,15 +267,6 @@ type Orders struct {
 	now    time.Time
 	full   bool          // a probe in this tick had to wait because of Rules.window
 	probes map[*node]int // the index of each node's Probe in Requests
-}
-
-// mayProbe reports whether the given number of pairs may be probed now. Once a probe has to wait, so do all later ones
-// in this tick, because small probes would otherwise starve large ones.
-func (rules *Rules) mayProbe(o *Orders, pairs int) bool {
-	if rules.probesInFlight > 0 && rules.probesInFlight+pairs > rules.window {
-		o.full = true
-	}
-	return !o.full
 }
 
 func (o *Orders) wakeAt(at time.Time) {
@@ -383,47 +284,46 @@ func (o *Orders) due(at time.Time) bool {
 	return true
 }
 
-// ask adds a request to o and marks its pairs as busy, except for a Reach request. Otherwise, a Reach that is waiting for
+// ask adds a request to orders and marks its pairs as busy, except for a Reach request. Otherwise, a Reach that is waiting for
 // a lost packet could delay a probe after the network recovers.
-func (rules *Rules) ask(o *Orders, q Request, from *node, to ...*node) {
+func (rules *Rules) ask(orders *Orders, q Request, from *node, to ...*node) {
 	q.From = from.Name
 	for _, n := range to {
 		q.To = append(q.To, n.Name)
 		if q.Kind != Reach {
-			from.busy.Add(n.id)
-			n.busy.Add(from.id)
+			addPair(busySet, from, n)
 		}
 	}
 	if q.Kind == Probe {
-		rules.probesInFlight += len(to)
-		q.at = o.now
-		q.atMinWindow = rules.window == minPairs
+		rules.window.inFlight += len(to)
+		q.at = orders.now
+		q.atMinWindow = rules.window.size == minPairs
 		q.slack = max(from.slack, rules.baseline(q))
 	}
 	if q.Kind == Probe && !q.Patient {
-		if i, ok := o.probes[from]; ok { // one combined request is cheaper for the node than several
-			o.Requests[i].To = append(o.Requests[i].To, q.To...)
-			o.Requests[i].slack = max(o.Requests[i].slack, q.slack)
+		if i, ok := orders.probes[from]; ok { // one combined request is cheaper for the node than several
+			orders.Requests[i].To = append(orders.Requests[i].To, q.To...)
+			orders.Requests[i].slack = max(orders.Requests[i].slack, q.slack)
 			return
 		}
-		o.probes[from] = len(o.Requests)
+		orders.probes[from] = len(orders.Requests)
 	}
 	rules.requests++
-	o.Requests = append(o.Requests, q)
+	orders.Requests = append(orders.Requests, q)
 }
 
 // Tick returns the requests that are due, and when to call Tick again.
 func (rules *Rules) Tick(now time.Time) Orders {
-	o := Orders{now: now, probes: make(map[*node]int)}
-	rules.expire(&o)
+	orders := Orders{now: now, probes: make(map[*node]int)}
+	rules.expire(&orders)
 	rules.forget()
-	rules.watchAll(&o)
+	rules.watchAll(&orders)
 	groups := rules.groups()
 	rules.assignGroups(groups)
 	for _, g := range groups {
-		rules.connectMissingPairs(g, &o)
+		rules.connectMissingPairs(g, &orders)
 	}
-	rules.joinAll(groups, &o)
+	rules.joinAll(groups, &orders)
 	rules.resetHealed(groups)
 	rules.forgetGroupPairs(now)
 	rules.forgetConnected()
@@ -431,7 +331,7 @@ func (rules *Rules) Tick(now time.Time) Orders {
 	rules.reportPartitions(groups, now)
 	rules.reportFailedPairs(groups, now)
 	rules.findSkipped(groups, now)
-	return o
+	return orders
 }
 
 // watchAll requests a new view from each node that has no Watch in progress.
@@ -454,36 +354,11 @@ func (rules *Rules) expire(o *Orders) {
 	for len(rules.links) > 0 && o.due(rules.links[0].at) {
 		e := rules.links[0]
 		rules.links = rules.links[1:]
-		e.a.joining.Remove(e.b.id)
-		e.b.joining.Remove(e.a.id)
+		removePair(joiningSet, e.a, e.b)
 	}
 }
 
 // scaled returns the timeout d, extended according to the size of the cluster.
 func (rules *Rules) scaled(d time.Duration) time.Duration {
 	return d + time.Duration(len(rules.nodes))*perNode
-}
-
-// mayAsk reports whether requests may run on n.
-func (n *node) mayAsk() bool {
-	if n.Up.IsZero() || n.Topology == "" {
-		return false
-	}
-	return !n.Excluded && !n.Hidden && !n.notErlang
-}
-
-// isMember reports whether n takes part in forming the cluster, so that the rules may connect it to other nodes.
-func (n *node) isMember() bool {
-	if !n.mayAsk() || !n.hasView {
-		return false
-	}
-	return n.view.ConnectAll && !n.view.Stopping
-}
-
-// isOutsideMesh reports whether Erlang's global module leaves n out when it connects all nodes to each other.
-func (n *node) isOutsideMesh() bool {
-	if n.notErlang || n.Hidden {
-		return true
-	}
-	return n.hasView && !n.view.ConnectAll
 }

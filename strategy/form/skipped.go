@@ -78,24 +78,24 @@ func (n *node) whyNotMember() (string, Severity) {
 	return "", Expected
 }
 
-// whyNotJoined returns why the rules don't try to join g to a larger group of its topology, or "" if they do.
-func (rules *Rules) whyNotJoined(g, larger *group, now time.Time) (string, Severity) {
-	if mergesTopologies(g, larger) {
-		return mergeReason(g, larger), Suspicious
+// whyNotJoined returns why the rules don't try to join a group to a larger one of its topology, or "" if they do.
+func (rules *Rules) whyNotJoined(smaller, larger *group, now time.Time) (string, Severity) {
+	if mergesTopologies(smaller, larger) {
+		return mergeReason(smaller, larger), Suspicious
 	}
-	if n := cmp.Or(larger.disputed, g.disputed); n != nil {
+	if n := cmp.Or(larger.disputed, smaller.disputed); n != nil {
 		return fmt.Sprintf("some nodes are connected to an earlier or a second node named %s", n.Name), Expected
 	}
-	for _, h := range []*group{larger, g} {
-		if h.mayBeSplitting() {
-			a, b := rules.ids[h.missingPair[0]], rules.ids[h.missingPair[1]]
+	for _, side := range []*group{larger, smaller} {
+		if side.mayBeSplitting() {
+			a, b := rules.ids[side.missingPair[0]], rules.ids[side.missingPair[1]]
 			return fmt.Sprintf("a join is unsafe until %s and %s are connected to each other", a.Name, b.Name), Expected
 		}
 	}
-	if x := rules.groupPairs[keyOf(g, larger)]; x != nil && x.nextJoin().After(now) {
+	if relation := rules.groupPairs[keyOf(smaller, larger)]; relation != nil && relation.nextJoin().After(now) {
 		return "disconnected again after the last join, so the next one is delayed", Expected
 	}
-	for _, f := range rules.failedBetween(g, larger) {
+	for _, f := range rules.failedBetween(smaller, larger) {
 		if reason := f.whyWaiting(); reason != "" {
 			return reason, Waiting
 		}

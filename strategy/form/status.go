@@ -76,9 +76,9 @@ func (rules *Rules) Status(topology string) Status {
 	s.Partition = rules.partition(topology, groups)
 	if s.Partition != nil {
 		s.Apart = append(s.Apart, s.Partition.Tried)
-		for _, x := range rules.groupPairs {
-			if x.state == pairSplit && x.topology() == topology {
-				s.Disturbed = max(s.Disturbed, x.disturbed)
+		for _, relation := range rules.groupPairs {
+			if relation.state == pairSplit && relation.topology() == topology {
+				s.Disturbed = max(s.Disturbed, relation.disturbed)
 			}
 		}
 	}

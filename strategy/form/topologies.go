@@ -38,10 +38,10 @@ func (g *group) represents(n *node) bool {
 	return slices.ContainsFunc(g.delegates, func(d *node) bool { return d.Topology == n.Topology })
 }
 
-// newTo returns a node in g whose topology h isn't connected to, or nil if there is none.
-func (g *group) newTo(h *group) *node {
+// newTo returns a node in g whose topology the other group isn't connected to, or nil if there is none.
+func (g *group) newTo(other *group) *node {
 	for _, n := range g.delegates {
-		if !h.represents(n) {
+		if !other.represents(n) {
 			return n
 		}
 	}
@@ -49,20 +49,20 @@ func (g *group) newTo(h *group) *node {
 }
 
 // sharedTopology returns the first topology that has members in both groups, or "" if there is none.
-func sharedTopology(g, h *group) string {
-	if i := slices.IndexFunc(g.topologies, h.hasMembersOf); i >= 0 {
+func sharedTopology(g, other *group) string {
+	if i := slices.IndexFunc(g.topologies, other.hasMembersOf); i >= 0 {
 		return g.topologies[i]
 	}
 	return ""
 }
 
-// mergesTopologies reports whether joining g and h would connect topologies that neither group connects yet.
-func mergesTopologies(g, h *group) bool { return g.newTo(h) != nil && h.newTo(g) != nil }
+// mergesTopologies reports whether joining two groups would connect topologies that neither group connects yet.
+func mergesTopologies(g, other *group) bool { return g.newTo(other) != nil && other.newTo(g) != nil }
 
 // mergeReason describes why mergesTopologies is true.
-func mergeReason(g, h *group) string {
+func mergeReason(g, other *group) string {
 	return fmt.Sprintf("a join would connect %s to %s, and no topology that forms a cluster contains both",
-		g.newTo(h).Name, h.newTo(g).Name)
+		g.newTo(other).Name, other.newTo(g).Name)
 }
 
 // meshOf returns the nodes that every member of g should be connected to. Normally, those are just the members. Before a
@@ -74,7 +74,9 @@ func meshOf(g *group, groups []*group) bitset.Set {
 			foreign.Add(n.id)
 		}
 	}
-	mayJoin := func(h *group) bool { return h != g && sharedTopology(g, h) != "" && !mergesTopologies(g, h) }
+	mayJoin := func(other *group) bool {
+		return other != g && sharedTopology(g, other) != "" && !mergesTopologies(g, other)
+	}
 	if foreign.Empty() || !slices.ContainsFunc(groups, mayJoin) {
 		return g.members
 	}

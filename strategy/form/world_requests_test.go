@@ -55,6 +55,7 @@ func (w *world) execute(rules *Rules, q Request) {
 	if q.Kind != Watch && len(q.To) == 0 {
 		panic("a request names no nodes")
 	}
+	w.count(rules, q, +1)
 	from := w.nodes[q.From]
 	switch {
 	case from.topology == "":
@@ -63,7 +64,7 @@ func (w *world) execute(rules *Rules, q Request) {
 		w.watches = append(w.watches, watch{rules, from, w.now.Add(q.limit()), len(from.nodeups), q})
 		w.after(q.limit(), func() {})
 	case from.silent:
-		w.after(q.limit()+extraTime, func() { rules.Done(q, Answer{}, context.DeadlineExceeded, w.now) })
+		w.after(q.limit()+extraTime, func() { w.done(rules, q, Answer{}, context.DeadlineExceeded) })
 	default:
 		w.after(w.roundTrip(goNodes, q.From)/2, call{w, q, rules, from}.begin)
 	}

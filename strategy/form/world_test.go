@@ -27,6 +27,7 @@ type world struct {
 	excluded map[string]bool
 	watches  []watch
 
+	inProgress  map[requested]int // the number of requests that haven't returned
 	introducing map[[2]*beam]bool // the pairs that global is about to connect
 
 	roundTrips map[[2]string]time.Duration // between two nodes; goNodes stands for the Go nodes
@@ -98,6 +99,7 @@ func newWorld() *world {
 		now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), random: rand.New(rand.NewPCG(1, 2)),
 		nodes: map[string]*beam{}, cut: map[[2]string]bool{}, cutAt: map[[2]string]time.Time{}, excluded: map[string]bool{},
 		roundTrips: map[[2]string]time.Duration{}, introducing: map[[2]*beam]bool{}, severed: map[[2]string]time.Time{},
+		inProgress: map[requested]int{},
 	}
 	w.rules = []*Rules{New(w.random.Float64)}
 	return w
@@ -134,6 +136,7 @@ func (w *world) tick() {
 			}
 			w.execute(r, q)
 		}
+		w.checkInvariants(r)
 		if !orders.Wake.IsZero() {
 			w.after(max(orders.Wake.Sub(w.now), time.Millisecond), func() {})
 		}
@@ -169,14 +172,19 @@ func (w *world) members() []Member {
 // answer passes the result of a request to the rules. If w.lateness is set, some results are late, and some are lost.
 func (w *world) answer(rules *Rules, q Request, a Answer) {
 	if w.lateness == 0 || w.random.IntN(3) > 0 {
-		rules.Done(q, a, nil, w.now)
+		w.done(rules, q, a, nil)
 		return
 	}
 	var err error
 	if w.random.IntN(5) == 0 {
 		err = context.DeadlineExceeded
 	}
-	w.after(time.Duration(w.random.Int64N(int64(w.lateness))), func() { rules.Done(q, a, err, w.now) })
+	w.after(time.Duration(w.random.Int64N(int64(w.lateness))), func() { w.done(rules, q, a, err) })
+}
+
+func (w *world) done(rules *Rules, q Request, a Answer, err error) {
+	w.count(rules, q, -1)
+	rules.Done(q, a, err, w.now)
 }
 
 // canConnect reports whether a can connect to b, and how long the attempt takes.

@@ -1,0 +1,38 @@
+package form
+
+import "time"
+
+// window limits how many pairs are probed concurrently. It grows after quick probes and shrinks after slow ones, because
+// overloaded nodes don't respond in time.
+type window struct {
+	size     int // how many pairs may be probed at the same time
+	inFlight int // pairs that are being probed
+}
+
+const (
+	minPairs   = 100
+	maxPairs   = 100_000
+	quickProbe = 500 * time.Millisecond
+	slowProbe  = time.Second
+)
+
+// admits reports whether the given number of pairs may be probed now. Once a probe has to wait, so do all later ones
+// in this tick, because small probes would otherwise starve large ones.
+func (w *window) admits(orders *Orders, pairs int) bool {
+	if w.inFlight > 0 && w.inFlight+pairs > w.size {
+		orders.full = true
+	}
+	return !orders.full
+}
+
+// finish records that a probe has returned. delay is the time by which it has exceeded its baseline. A slow probe halves the
+// window, and a quick one widens it if more than half of it is in use.
+func (w *window) finish(pairs int, delay time.Duration) {
+	switch {
+	case delay > slowProbe:
+		w.size = max(w.size/2, minPairs)
+	case delay < quickProbe && w.inFlight > w.size/2:
+		w.size = min(w.size+pairs, maxPairs)
+	}
+	w.inFlight -= pairs
+}
