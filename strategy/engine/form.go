@@ -216,5 +216,5 @@ func (s *SourceStatus) cluster() string {
 	case f.Clusters > 1:
 		return fmt.Sprintf("%d Erlang nodes in %d clusters", f.Members, f.Clusters)
 	}
-	return fmt.Sprintf("%d Erlang nodes in one cluster", s.Form.Members)
+	return counted(s.Form.Members, "Erlang node") + " in one cluster"
 }

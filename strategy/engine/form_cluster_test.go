@@ -65,3 +65,13 @@ func TestSourceWithoutNameIsFormed(t *testing.T) {
 		require.Equal(t, 2, e.Sources()[0].Form.Members)
 	})
 }
+
+func TestExplainCountsOneNodeInSingular(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld("a@h")
+		b := &beams{sees: map[string][]string{}, version: 1, changed: make(chan struct{})}
+		e := w.run(t, Config{Sources: []strategy.Source{{Name: "shop", Strategy: list("a@h"), Form: true}}, Ask: b.Ask})
+		time.Sleep(time.Second)
+		require.Contains(t, e.Explain("a@h").String(), "topology shop: 1 node, 1 Erlang node in one cluster")
+	})
+}

@@ -142,7 +142,7 @@ func (e Explanation) String() string {
 		if s.Name == meshName {
 			name = "other members"
 		}
-		line(fmt.Sprintf("%s: %d nodes", name, s.Nodes), s.Error, s.Refused, s.cluster())
+		line(name+": "+counted(s.Nodes, "node"), s.Error, s.Refused, s.cluster())
 		for _, text := range s.leftOut(e.Node) {
 			line(text)
 		}
@@ -151,6 +151,14 @@ func (e Explanation) String() string {
 		line(d.Time.UTC().Format("15:04:05.000") + " " + d.String())
 	}
 	return b.String()
+}
+
+// counted returns a number with its noun, such as "1 node" or "2 nodes".
+func counted(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
 }
 
 // status returns the status of every listed node.
