@@ -152,6 +152,9 @@ type Config struct {
 	// net_tick_timeout and [dist.ErrHostTimeout]. It must be at least [MinHostTimeout]. If zero or negative, only TickTime
 	// applies, as it always does to a node that hangs on a working host. docs/events.md describes the limits.
 	//
+	// If the peer's receive buffer was full when its host died, the connection closes only after five unanswered probes of the
+	// kernel. That usually takes 7 to 14 seconds, and up to TickTime if the buffer had been full for long.
+	//
 	// It needs Linux 5.4 or later. If Dial or Listener wraps a TCP connection, the wrapper must have a SyscallConn or
 	// NetConn method. Otherwise, the node logs one warning.
 	HostTimeout time.Duration
@@ -244,14 +247,15 @@ type Config struct {
 	// they are written to Logger.
 	Console io.Writer
 
-	hosts *hostname.Resolver // set by complete
+	// These fields are set by complete.
+	hosts    *hostname.Resolver
+	usesEPMD bool // Resolve was nil and has been set to the default epmd lookup
 
 	// Only tests override these fields.
 	maxRelations int
 	drainTime    time.Duration
-	maxMailbox   int  // maximum number of unread messages in a mailbox
-	maxUnread    int  // maximum queued bytes for a mailbox or a service
-	usesEPMD     bool // Resolve was nil and has been set to the default epmd lookup
+	maxMailbox   int // maximum number of unread messages in a mailbox
+	maxUnread    int // maximum queued bytes for a mailbox or a service
 }
 
 // A Resolver returns the "host:port" on which the named node listens.
