@@ -11,7 +11,7 @@ metadata:
   labels: {app.kubernetes.io/name: gonode-form}
 data:
   gonode.yaml: |
-    # host_timeout: 3s # for a StatefulSet, so that a pod rejoins quickly after its machine has failed
+    # host_timeout: 3s # for a pod that returns under its name within a minute of its machine's failure; see docs/forming.md
     topologies:
       shop:
         strategy: kubernetes
@@ -25,7 +25,7 @@ metadata:
   name: gonode-form
   labels: {app.kubernetes.io/name: gonode-form}
 spec:
-  replicas: 1 # use two if the cluster must be able to form while a machine is down
+  replicas: 1 # use two on different machines, so that one survives when a machine fails
   selector:
     matchLabels: {app.kubernetes.io/name: gonode-form}
   template:
