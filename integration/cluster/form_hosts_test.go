@@ -475,9 +475,15 @@ func (h *formHosts) forgetDowns() int {
 }
 
 // If two nodes can't connect to each other, no other connection is lost. Once they can connect, the full cluster forms.
+// With -form-by nodes, the test counts the connections that Erlang alone loses during -form-watch.
 func TestFormIsSafeIfTwoNodesCannotConnect(t *testing.T) {
 	eachNetwork(t, func(t *testing.T, on network) {
 		h := newFormHosts(t, on, 4, 4, blockPair)
+		if isBaseline() {
+			time.Sleep(*formWatch)
+			t.Logf("connections lost: %d", h.forgetDowns()/2) // both ends record a nodedown
+			return
+		}
 		h.awaitBlocked(on.release)
 		requireSteady(t, h.nodes)
 		h.heal(1, 2)
