@@ -114,8 +114,14 @@ func (rules *Rules) groupPairOf(smaller, larger *group, now time.Time) *groupPai
 	}
 	relation.compared = now
 	relation.shared = sharedTopology(smaller, larger)
-	if relation.joined.Before(latest(smaller.first.Up, larger.first.Up)) {
-		relation.joins = 0 // one of the first nodes has reconnected since the last join, so reset the backoff
+	// If one of the first nodes has reconnected, a restart may have fixed the problem, so reset the backoffs.
+	reconnected := latest(smaller.first.Up, larger.first.Up)
+	if relation.joined.Before(reconnected) {
+		relation.joins = 0
+	}
+	if relation.retry.refused && relation.retry.since.Before(reconnected) {
+		relation.retry.refused = false
+		relation.retry.next = now
 	}
 	return relation
 }

@@ -107,11 +107,15 @@ func (rules *Rules) checkJoin(smaller, larger *group, orders *Orders) verdict {
 	} else if rules.seemSplit(relation, smaller, larger, result) {
 		rules.split(relation, smaller, larger, orders.now)
 	}
-	if relation.state == pairPartial && slices.ContainsFunc(rules.failedBetween(smaller, larger), (*failedPair).isConfirmed) {
-		relation.failures = 0 // the failed pairs are reported instead of a partition
-	}
 	if relation.state == pairSplit {
 		return rules.tryOnePair(relation, smaller, larger, orders)
+	}
+	failed := rules.failedBetween(smaller, larger)
+	if slices.ContainsFunc(failed, (*failedPair).isConfirmed) {
+		relation.failures = 0 // the failed pairs are reported instead of a partition
+	}
+	if len(failed) > 0 && rules.allFail(smaller, larger) {
+		return blocked // even lenient groups have nothing to connect
 	}
 	if result == ready {
 		result = rules.probeAll(smaller, larger, orders)
@@ -166,8 +170,7 @@ func (rules *Rules) failedWith(from *node, others bitset.Set) []*failedPair {
 }
 
 // retryFailedPairs retries the failed pairs between two groups. If either group is strict, any failed pair blocks the join until
-// a probe of that pair succeeds. Otherwise, the groups can be joined unless every pair has failed, and the failed pairs stay
-// unconnected.
+// a probe of that pair succeeds. Otherwise, the groups can be joined, and the failed pairs stay unconnected.
 func (rules *Rules) retryFailedPairs(smaller, larger *group, orders *Orders) verdict {
 	failed := rules.failedBetween(smaller, larger)
 	for _, failure := range failed {
@@ -176,7 +179,7 @@ func (rules *Rules) retryFailedPairs(smaller, larger *group, orders *Orders) ver
 	if len(failed) == 0 {
 		return ready
 	}
-	if smaller.strict || larger.strict || rules.allFail(smaller, larger) {
+	if smaller.strict || larger.strict {
 		return blocked
 	}
 	return ready

@@ -21,7 +21,7 @@ const (
 	// must cover two round trips. With the 500 ms of the earlier queries and the local node's own round trip, it must stay
 	// below probeValidFor. Otherwise, the other results expire meanwhile, and one blocked pair looks like a partition.
 	//
-	// It also limits each step of Reach. With a shorter limit, a pair that a probe could connect would never get another one.
+	// It also limits each step of Reach. With a shorter limit, a pair that passes the probe's check would never get another probe.
 	// With a longer limit, a congested link would pass Reach and fail the probe, which looks like a refusal.
 	checkTime = time.Second
 
