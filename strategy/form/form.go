@@ -41,6 +41,8 @@
 //   - With prevent_overlapping_partitions off on all nodes, a new node connects within seconds even while a dead member times
 //     out, although global still waits. If that member was only paused or cut off, and returns within seconds of the join,
 //     the two can lose each other's global names.
+//   - The connections of a node that no topology with Form lists aren't watched. If it is connected to two separate groups, and
+//     a node joins one of them, global may disconnect healthy nodes.
 //   - Healing a partition takes longer if the network failed while global was still synchronizing new connections.
 //   - If two nodes have the same name, their clusters are kept separate.
 //   - Each pair is connected explicitly, so nodes may set dist_auto_connect to never or once.

@@ -15,9 +15,9 @@ type groupPair struct {
 	state    pairState
 	retry    retry // used in state pairSplit
 	compared time.Time
-	tried    Pair // the last pair of nodes that failed to connect, and why; initially zero
-	failures int  // consecutive failed attempts; see partitionAttempts
-	sizes    [2]int
+	tried    Pair   // the last pair of nodes that failed to connect, and why; initially zero
+	failures int    // consecutive failed attempts; see partitionAttempts
+	sizes    [2]int // of the groups at the last attempt
 	reported bool
 
 	disturbed string // like failedPair.disturbed, for state pairSplit
@@ -82,6 +82,7 @@ func (relation *groupPair) recordJoin(now time.Time) {
 func (relation *groupPair) reset() {
 	relation.state = pairUnknown
 	relation.retry = retry{}
+	relation.harmless = nil
 	relation.same = nil
 	relation.disturbed = ""
 }
@@ -167,7 +168,8 @@ func (rules *Rules) removeFromGroupPairs(n *node) {
 
 // split puts two groups in state pairSplit, which assumes that no node in one can connect to a node in the other.
 func (rules *Rules) split(relation *groupPair, smaller, larger *group, now time.Time) {
-	if relation.state == pairReached {
+	// If a group has changed since the attempt, the port that responded may belong to a node that has left it.
+	if relation.state == pairReached && relation.sizes == [2]int{smaller.size, larger.size} {
 		relation.retry.refuse(now)
 	}
 	if relation.retry.since.IsZero() {

@@ -100,7 +100,8 @@ func (rules *Rules) checkJoin(smaller, larger *group, orders *Orders) verdict {
 	larger = larger.without(relation.harmless)
 	result := rules.retryFailedPairs(smaller, larger, orders)
 	if rules.anyConnectable(smaller, larger) {
-		// Leave pairReached at the first success, or a later failure of other pairs would count as a refusal.
+		// The groups don't refuse each other. Leave pairReached too, or a later failure of other pairs would count as a refusal.
+		relation.retry.refused = false
 		if result == blocked || relation.state == pairReached {
 			relation.state = pairPartial
 		}

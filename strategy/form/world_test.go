@@ -27,6 +27,10 @@ type world struct {
 	excluded map[string]bool
 	watches  []watch
 
+	// overlapped is when a node last connected to a foreign node whose peers aren't connected to each other. The rules don't see
+	// a foreign node's connections, so they can't foresee what global does then.
+	overlapped time.Time
+
 	inProgress  map[requested]int // the number of requests that haven't returned
 	introducing map[[2]*beam]bool // the pairs that global is about to connect
 
@@ -267,6 +271,9 @@ func (w *world) connect(a *beam, names []string) {
 		if !a.noConnectAll && !b.noConnectAll && !slices.ContainsFunc(clusters, func(c []*beam) bool { return slices.Contains(c, b) }) {
 			clusters = append(clusters, b.global())
 		}
+		if b.topology == "" && !b.hasMeshedPeers() {
+			w.overlapped = w.now
+		}
 		w.link(a, b)
 	}
 	for i, c := range clusters {
@@ -293,6 +300,18 @@ func (n *beam) global() []*beam {
 	return all
 }
 
+// hasMeshedPeers reports whether n's peers are all connected to each other.
+func (n *beam) hasMeshedPeers() bool {
+	for _, a := range n.sees {
+		for _, b := range n.sees {
+			if a != b && !a.isUp(b) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
 func (n *beam) isUp(other *beam) bool { return n.sees[other.name] == other }
 
 // link connects two nodes, replacing any connections to earlier nodes with the same names.
@@ -314,7 +333,7 @@ func (w *world) evictNamesake(n, peer *beam) {
 
 // introduce connects two nodes as global would. If they can't connect and either has prevent_overlapping_partitions on, b
 // loses all its connections. They are added to w.lost, unless the network was cut, or the pair lost its connection, too
-// recently for the Go nodes to notice.
+// recently for the Go nodes to notice. See also world.overlapped.
 func (w *world) introduce(a, b *beam) {
 	delete(w.introducing, [2]*beam{a, b})
 	if !a.running || !b.running || a.isUp(b) {
@@ -327,7 +346,7 @@ func (w *world) introduce(a, b *beam) {
 		w.link(a, b)
 	case !a.lenient || !b.lenient:
 		names := [2]string{a.name, b.name}
-		foreseeable := w.now.Sub(w.cutAt[names]) > 3*time.Second && w.now.Sub(w.severed[names]) > 100*time.Millisecond
+		foreseeable := w.now.Sub(w.cutAt[names]) > 3*time.Second && w.now.Sub(latest(w.severed[names], w.overlapped)) > 100*time.Millisecond
 		w.after(took, func() {
 			for _, other := range b.sees {
 				if foreseeable {
