@@ -99,23 +99,11 @@ func (rules *Rules) checkJoin(smaller, larger *group, orders *Orders) verdict {
 	smaller = smaller.without(relation.harmless)
 	larger = larger.without(relation.harmless)
 	result := rules.retryFailedPairs(smaller, larger, orders)
-	if rules.anyConnectable(smaller, larger) {
-		// The groups don't refuse each other. Leave pairReached too, or a later failure of other pairs would count as a refusal.
-		relation.retry.refused = false
-		if result == blocked || relation.state == pairReached {
-			relation.state = pairPartial
-		}
-	} else if rules.seemSplit(relation, smaller, larger, result) {
-		rules.split(relation, smaller, larger, orders.now)
-	}
+	rules.updateState(relation, smaller, larger, result, orders.now)
 	if relation.state == pairSplit {
 		return rules.tryOnePair(relation, smaller, larger, orders)
 	}
-	failed := rules.failedBetween(smaller, larger)
-	if slices.ContainsFunc(failed, (*failedPair).isConfirmed) {
-		relation.failures = 0 // the failed pairs are reported instead of a partition
-	}
-	if len(failed) > 0 && rules.allFail(smaller, larger) {
+	if rules.allFail(smaller, larger) {
 		return blocked // even lenient groups have nothing to connect
 	}
 	if result == ready {
@@ -127,8 +115,23 @@ func (rules *Rules) checkJoin(smaller, larger *group, orders *Orders) verdict {
 	return result
 }
 
-// seemSplit reports whether a network partition seems to separate two groups that have no successful probe. retried is the
-// verdict of retryFailedPairs.
+// updateState applies the results of the probes between two groups to their state. retried is the verdict of retryFailedPairs.
+func (rules *Rules) updateState(relation *groupPair, smaller, larger *group, retried verdict, now time.Time) {
+	if rules.anyConnectable(smaller, larger) {
+		// The groups don't refuse each other. Leave pairReached too, or a later failure of other pairs would count as a refusal.
+		relation.retry.refused = false
+		if retried == blocked || relation.state == pairReached {
+			relation.state = pairPartial
+		}
+	} else if rules.seemSplit(relation, smaller, larger, retried) {
+		rules.split(relation, smaller, larger, now)
+	}
+	if relation.state != pairSplit && slices.ContainsFunc(rules.failedBetween(smaller, larger), (*failedPair).isConfirmed) {
+		relation.failures = 0 // the failed pairs are reported instead of a partition
+	}
+}
+
+// seemSplit reports whether a network partition seems to separate two groups that have no successful probe.
 func (rules *Rules) seemSplit(relation *groupPair, smaller, larger *group, retried verdict) bool {
 	if relation.state == pairUnknown && rules.haveMet(smaller, larger) {
 		return true
