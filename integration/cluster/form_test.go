@@ -76,7 +76,8 @@ func requireSteady(t *testing.T, nodes []*beam.Node) {
 		return all
 	}
 	for _, b := range nodes { // first wait until both sides of each connection have seen it
-		harness.EvalWithin(t, b, "[]", "[N || N <- nodes(), not lists:member(node(), rpc:call(N, erlang, nodes, []))]")
+		harness.EvalWithin(t, b, "[]", `Peers = nodes(),
+			[N || {N, {ok, Seen}} <- lists:zip(Peers, erpc:multicall(Peers, erlang, nodes, [])), not lists:member(node(), Seen)]`)
 	}
 	before := connections()
 	time.Sleep(*formWatch)

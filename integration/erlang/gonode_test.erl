@@ -197,7 +197,7 @@ downs() -> [Node || {nodedown, Node} <- recorded(downs)].
 %% unknown_names(): returns the nodes, among this one and its peers, whose name from record_downs/0 is unknown here.
 -spec unknown_names() -> [node()].
 unknown_names() ->
-    Recorders = [rpc:call(Node, erlang, whereis, [downs]) || Node <- [node() | nodes()]],
+    {Recorders, _} = rpc:multicall(erlang, whereis, [downs]),
     [node(Pid) || Pid <- Recorders, is_pid(Pid), global:whereis_name(Pid) =/= Pid].
 
 %% await_nodes(N): returns true as soon as this node has N peers. It waits for events, because polling 100 nodes would
