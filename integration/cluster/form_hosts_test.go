@@ -347,10 +347,14 @@ func TestFormPartition(t *testing.T) {
 // causes no traffic between the nodes.
 func (h *formHosts) haveAllNames() bool {
 	h.t.Helper()
+	patience := harness.Patience
+	if isBaseline() { // it often waits in vain
+		patience = 45 * time.Second
+	}
 	begin := time.Now()
 	for _, b := range h.nodes {
 		for b.Eval(h.t, "length(global:registered_names())") != strconv.Itoa(len(h.nodes)) {
-			if time.Since(begin) > harness.Patience {
+			if time.Since(begin) > patience {
 				return false
 			}
 			harness.Pause(begin)
