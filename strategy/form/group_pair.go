@@ -49,8 +49,9 @@ const partitionAttempts = 3
 //	     └───────────────────────────────────────────┘
 //	                    a probe succeeds
 //
-// In every state but pairSplit, all pairs are probed, and the groups are joined once checkJoin has the results that it needs. A
-// join returns the state to pairUnknown, and so does resetHealed.
+// In every state but pairSplit, checkJoin probes the pairs that have no result, and then lets the groups join. If a group is
+// strict, it first waits for the failed pairs. Failures change the state only in that case. A join returns the state to
+// pairUnknown, and so does resetHealed.
 type pairState int
 
 const (

@@ -71,8 +71,6 @@ func (w *world) brokenInvariant(rules *Rules, a *node) string {
 			return "no round has the result for " + b.Name
 		case a.failed.Has(id) != (rules.failed[pairOf(a, b)] != nil):
 			return "failed and Rules.failed differ for " + b.Name
-		case a.failed.Has(id) && a.connectable.Has(id):
-			return "it is both failed and connectable with " + b.Name
 		case a.busy.Has(id) && !w.isRequested(rules, a, b, Probe, Connect, Identify, Visit):
 			return "no request keeps it busy with " + b.Name
 		case a.joining.Has(id) && !w.isRequested(rules, a, b, Connect) && !inLinks.Has(id):

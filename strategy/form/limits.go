@@ -5,12 +5,13 @@ import "time"
 // These limits depend on each other. They allow a round trip of 400 ms between two nodes, at which an epmd query takes 800 ms
 // (two round trips), and a connection takes 2 s (five, and more with TLS).
 //
-// At that distance, two groups with more pairs than the window admits are joined like this, without perNode:
+// At that distance, two groups with more pairs than the window admits are joined like this. The times omit perNode, which
+// gives the first probes their margin:
 //
 //	0.0 s  The network works again, and a Reach begins. It queries epmd within checkTime, and then opens the port.
 //	1.2 s  The Reach succeeds. The first probes begin, with probeTime and their node's slack as the limit.
 //	3.2 s  Their results begin a round with a baseline of 2 s. After that baseline and probeValidFor, at 7.2 s, it would end.
-//	       The remaining pairs are probed, and the baseline is added to their limit.
+//	       The remaining pairs are probed. The baseline is larger than the slack, so it extends their limit instead.
 //	5.2 s  Their results extend the round until 9.2 s. Every pair now has a result, so Connect is requested.
 //	7.2 s  The connections are up.
 const (

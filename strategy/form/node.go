@@ -46,7 +46,7 @@ type session struct {
 //   - b is in a.sees exactly if a is in b.seenBy. Only setSees changes these sets.
 //   - met, connectable, busy, joining and failed are symmetric. Only addPair and removePair change them.
 //   - a and b are connectable exactly if one of them reaches the other, and then a round has that result.
-//   - a and b have failed exactly if Rules.failed has their pair, and then they aren't connectable.
+//   - a and b have failed exactly if Rules.failed has their pair.
 //   - If a and b are busy, a request other than Reach is in progress for them. If there are two, the first result clears the mark.
 //   - If a and b are joining, a Connect is in progress for them, or Rules.links has their pair.
 //   - No set contains the node itself, or the ID of a node that has been removed.
