@@ -41,6 +41,8 @@
 //     processes are then lower bounds.
 //   - Just after an outage, a sample may find ten or more processes in the same call again. If one of them waits throughout that
 //     sample, the samples from the outage still count, so the processes can briefly be reported as waiting again.
+//   - The nodes of a large cluster report their peers at different times. So while such a cluster splits or heals, one partition
+//     can be reported as several gaps, each of which is an incident of its own.
 //   - Examine only finds missing nodes that are members of RabbitMQ or of a Mnesia database.
 //   - Go nodes are only checked for services that hang or are too slow, and for load, settings and clocks.
 //   - A busy node on OTP 29 whose applications stop within milliseconds may disconnect before it has reported why it is
