@@ -20,6 +20,8 @@ type groupPair struct {
 	sizes    [2]int // of the groups at the last attempt
 	reported bool
 
+	hasSuccess bool // a probe has succeeded since the last split, although its result may have expired
+
 	disturbed string // like failedPair.disturbed, for state pairSplit
 
 	joins  int       // number of joins since either group's first node last came up
@@ -40,25 +42,25 @@ const partitionAttempts = 3
 //	             probes fail and none succeeds
 //	pairUnknown ───────────────────────────────▶ pairSplit
 //	     │                                       ▲   │   ▲
-//	     │ some probes     ┌─────────────────────┘   │   │ probes fail and none
-//	     │ succeed, and    │ every pair   an attempt │   │ succeeds, which counts
-//	     │ others fail     │ has failed     succeeds │   │ as a refusal
+//	     │ some probes     ┌─────────────────────┘   │   │ probes fail; if none
+//	     │ succeed, and    │ every pair   an attempt │   │ has succeeded, that
+//	     │ others fail     │ has failed     succeeds │   │ counts as a refusal
 //	     ▼                 │                         ▼   │
 //	pairPartial ───────────┘                     pairReached
 //	     ▲                                           │
 //	     └───────────────────────────────────────────┘
-//	                    a probe succeeds
+//	          some probes succeed, and others fail
 //
 // In every state but pairSplit, checkJoin probes the pairs that have no result, and then lets the groups join. If a group is
-// strict, it first waits for the failed pairs. Failures change the state only in that case. A join returns the state to
-// pairUnknown, and so does resetHealed.
+// strict, it first waits for the failed pairs. If none is, failures change the state only once every pair has failed, and only
+// if the groups have met. A join returns the state to pairUnknown, and so does resetHealed.
 type pairState int
 
 const (
 	pairUnknown pairState = iota
 	pairSplit             // the groups seem unable to reach each other, so only one pair of nodes is tried at a time
 	pairReached           // one pair of nodes has passed an attempt, so all pairs are probed
-	pairPartial           // some probes have succeeded, so a failure concerns only its own pair
+	pairPartial           // some nodes can connect to the other group, and others can't
 )
 
 // keyOf returns the key of two groups in Rules.groupPairs.
@@ -83,6 +85,7 @@ func (relation *groupPair) recordJoin(now time.Time) {
 func (relation *groupPair) reset() {
 	relation.state = pairUnknown
 	relation.retry = retry{}
+	relation.failures = 0
 	relation.harmless = nil
 	relation.same = nil
 	relation.disturbed = ""
@@ -170,9 +173,11 @@ func (rules *Rules) removeFromGroupPairs(n *node) {
 // split puts two groups in state pairSplit, which assumes that no node in one can connect to a node in the other.
 func (rules *Rules) split(relation *groupPair, smaller, larger *group, now time.Time) {
 	// If a group has changed since the attempt, the port that responded may belong to a node that has left it.
-	if relation.state == pairReached && relation.sizes == [2]int{smaller.size, larger.size} {
+	isUnchanged := relation.sizes == [2]int{smaller.size, larger.size}
+	if relation.state == pairReached && isUnchanged && !relation.hasSuccess {
 		relation.retry.refuse(now)
 	}
+	relation.hasSuccess = false
 	if relation.retry.since.IsZero() {
 		relation.retry.since = now
 	}

@@ -118,9 +118,9 @@ func (rules *Rules) checkJoin(smaller, larger *group, orders *Orders) verdict {
 // updateState applies the results of the probes between two groups to their state. retried is the verdict of retryFailedPairs.
 func (rules *Rules) updateState(relation *groupPair, smaller, larger *group, retried verdict, now time.Time) {
 	if rules.anyConnectable(smaller, larger) {
-		// The groups don't refuse each other. Leave pairReached too, or a later failure of other pairs would count as a refusal.
 		relation.retry.refused = false
-		if retried == blocked || relation.state == pairReached {
+		relation.hasSuccess = true
+		if retried == blocked {
 			relation.state = pairPartial
 		}
 	} else if rules.seemSplit(relation, smaller, larger, retried) {
@@ -136,8 +136,11 @@ func (rules *Rules) seemSplit(relation *groupPair, smaller, larger *group, retri
 	if relation.state == pairUnknown && rules.haveMet(smaller, larger) {
 		return true
 	}
-	if retried != blocked || rules.anyBusy(smaller, larger) { // a probe may still succeed
+	if rules.anyBusy(smaller, larger) { // a probe may still succeed
 		return false
+	}
+	if retried != blocked { // lenient groups that have never met are retried pair by pair
+		return rules.allFail(smaller, larger) && rules.haveMet(smaller, larger)
 	}
 	return relation.state != pairPartial || rules.allFail(smaller, larger)
 }
