@@ -23,7 +23,7 @@ type world struct {
 	nodes    map[string]*beam
 	cut      map[[2]string]bool // whether the first node is blocked from dialing the second
 	cutAt    map[[2]string]time.Time
-	severed  map[[2]string]time.Time // when the connection of a blocked pair timed out
+	severed  map[[2]string]time.Time // when the connection of a blocked pair, or an attempt to open it, timed out
 	excluded map[string]bool
 	watches  []watch
 
@@ -347,6 +347,9 @@ func (w *world) introduce(a, b *beam) {
 	case !a.lenient || !b.lenient:
 		names := [2]string{a.name, b.name}
 		foreseeable := w.now.Sub(w.cutAt[names]) > 3*time.Second && w.now.Sub(latest(w.severed[names], w.overlapped)) > 100*time.Millisecond
+		if !foreseeable { // until this attempt has failed, another one for the pair does no further harm
+			w.severed[names], w.severed[[2]string{b.name, a.name}] = w.now.Add(took), w.now.Add(took)
+		}
 		w.after(took, func() {
 			for _, other := range b.sees {
 				if foreseeable {
