@@ -6,7 +6,8 @@
 %% the process runs again. A timer's message is safe.
 %%
 %% Defines: Await
-%% Cost:    A call starts one timer, and leaves no message behind.
+%% Cost:    A call starts one timer, and leaves no message behind, unless a debugger has suspended
+%%          the process on OTP 29.
 
 %% Returns {ok, Receive(Expired)}, or timeout after Timeout milliseconds. Receive must consist of a
 %% receive that also accepts the message Expired, and then returns it.
@@ -15,6 +16,7 @@ Await = fun
         {ok, Receive(make_ref())};
     (Timeout, Receive) ->
         Expired = make_ref(),
+        Deadline = erlang:monotonic_time(millisecond) + Timeout,
         Timer = erlang:send_after(Timeout, self(), Expired),
         case Receive(Expired) of
             Expired ->
@@ -25,10 +27,12 @@ Await = fun
                     Late -> receive Expired -> {ok, Late} end
                 end;
             Result ->
-                case erlang:cancel_timer(Timer) of
-                    %% The timer has expired, but its message may still be on the way.
-                    false -> receive Expired -> {ok, Result} end;
-                    _ -> {ok, Result}
+                %% If the timer has expired, its message may still be on the way. On OTP 29, a timer
+                %% that suspend_process/1 has paused can't be canceled either, but isn't due yet.
+                IsCanceled = erlang:cancel_timer(Timer) =/= false,
+                case IsCanceled orelse erlang:monotonic_time(millisecond) < Deadline of
+                    true -> {ok, Result};
+                    false -> receive Expired -> {ok, Result} end
                 end
         end
 end,
