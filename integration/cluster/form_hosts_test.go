@@ -521,6 +521,10 @@ func TestFormWarnsAboutOtherClusteringTool(t *testing.T) {
 		}
 		h := newFormHosts(t, on, 4, 4, blockPair)
 		h.awaitBlocked(on.release)
+		// Otherwise, the other tool can keep the Go node from finding the pair; see strategy/form/interference.go.
+		harness.Eventually(t, "the Go node reports the pair", func() bool {
+			return strings.Contains(h.former.Stderr.String(), "can't connect to each other")
+		})
 		for _, b := range h.nodes {
 			b.Eval(t, "gonode_test:poller(['"+strings.Join(h.names, "','")+"'])")
 		}

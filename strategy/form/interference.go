@@ -16,6 +16,9 @@ import (
 // There are two symptoms. The first is a new connection between the groups of the failed pair, which is visible only
 // until global closes it. The second is that both nodes of the pair keep losing connections that the rules didn't
 // request.
+//
+// Both need a pair that has failed in both directions, which takes about five seconds. If the other tool changes the groups that
+// often from the start, the warning can take minutes, or never come.
 
 const (
 	shortLink = 15 * time.Second // global drops an interfering connection within this time (two connection timeouts)
