@@ -29,6 +29,7 @@ type thumbnail struct {
 // and room for one queued call. IDs 0 to 2 make a call fail, and ID 3 makes it block until it is canceled.
 type thumbnailService struct {
 	b        *beam.Node
+	g        *node.Node
 	started  chan any // a call with ID 3 has started
 	canceled chan any // the context error of a call with ID 3
 	messages chan any // received by OnMessage
@@ -59,7 +60,7 @@ func callThumbnails(args string) string {
 func TestServiceBehavesLikeGenServer(t *testing.T) {
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		b, g := c.Beam("b"), c.GoNode("go")
-		s := &thumbnailService{b: b, started: make(chan any, 10), canceled: make(chan any, 10), messages: make(chan any, 10)}
+		s := &thumbnailService{b: b, g: g, started: make(chan any, 10), canceled: make(chan any, 10), messages: make(chan any, 10)}
 		onMessage := node.OnMessage(func(_ context.Context, m any) { s.messages <- m })
 		require.NoError(t, node.Serve(g, "thumbnails", s.handle, node.Workers(1), node.Queue(1), onMessage))
 		run := func(name string, test func(*testing.T)) {
@@ -119,11 +120,22 @@ func (s *thumbnailService) testCancellation(t *testing.T) {
 	}
 }
 
+// awaitLoad waits until the service has the given numbers of running and queued calls.
+func (s *thumbnailService) awaitLoad(t *testing.T, running, queued int) {
+	t.Helper()
+	harness.Eventually(t, fmt.Sprintf("the service has %d running and %d queued calls", running, queued), func() bool {
+		load := s.g.Stats().Services["thumbnails"]
+		return load.Running == running && load.Waiting == queued
+	})
+}
+
 func (s *thumbnailService) testOverload(t *testing.T) {
+	s.awaitLoad(t, 0, 0) // a canceled call keeps its worker until its function has returned
 	s.b.Eval(t, "register(slow, spawn(fun() -> [spawn_link(fun() -> "+callThumbnails("#{id => 3}, infinity")+" end) || _ <- [1, 2]], "+
 		"timer:sleep(infinity) end))")
 	harness.Receive(t, s.started)
-	harness.EvalWithin(t, s.b, "{error,overloaded}", "%s", callThumbnails("#{id => 7}"))
+	s.awaitLoad(t, 1, 1)
+	harness.Eval(t, s.b, "{error,overloaded}", "%s", callThumbnails("#{id => 7}"))
 	harness.Eval(t, s.b, "true", "exit(whereis(slow), kill)")
 	harness.EvalWithin(t, s.b, `{ok,<<"7x1">>}`, "%s", callThumbnails("#{id => 7, width => 1}"))
 }
