@@ -87,7 +87,7 @@ func TestCallCommandPrintsRemoteOutput(t *testing.T) {
 
 		// A function that outlasts its command goes on printing, on the console.
 		p = c.Gonode(`eval a@127.0.0.1 --timeout 10m 'register(job, self()), ` +
-			`Print = fun P() -> io:format("step~n"), receive stop -> io:format("finished~n") after 10 -> P() end end, Print()'`)
+			`Print = fun P() -> io:format("step~n"), timer:sleep(10), receive stop -> io:format("finished~n") after 0 -> P() end end, Print()'`)
 		harness.Eventually(t, "the job prints", func() bool { return strings.Contains(p.Stderr.String(), "step") })
 		require.NoError(t, p.Cmd.Process.Kill())
 		p.Exits(-1)
