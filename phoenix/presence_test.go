@@ -352,7 +352,7 @@ func TestEntryWithoutHolderStopsTryingDuringShutdown(t *testing.T) {
 		require.NoError(t, err)
 		peer.Disconnect()
 
-		app.scope.Close() // as it is before the node has stopped
+		app.scope.Close() // a shutdown closes the scope before the node stops
 		require.ErrorIs(t, app.pause(t.Context()), ErrClosed)
 		require.NoError(t, n.Shutdown(t.Context()))
 	})

@@ -348,7 +348,7 @@ func TestFormPartition(t *testing.T) {
 func (h *formHosts) haveAllNames() bool {
 	h.t.Helper()
 	patience := harness.Patience
-	if isBaseline() { // it often waits in vain
+	if isBaseline() { // with Erlang alone, some names often never arrive
 		patience = 45 * time.Second
 	}
 	begin := time.Now()
