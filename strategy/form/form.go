@@ -37,7 +37,8 @@
 //     200 distant nodes. If a pair is blocked in that time, global disconnects healthy nodes.
 //   - If many nodes start at once across regions, they join one after the other. In a simulation with a round trip of 150 ms,
 //     50 nodes take up to 15 seconds, and 100 take 90.
-//   - If the network recovers just long enough for a port to respond, but not for a probe, that looks like a rejection.
+//   - If the network recovers just long enough for a port to respond, but not for a probe, that can look like a rejection.
+//     Across a partition, it does so only if it happens in two attempts in a row.
 //   - With prevent_overlapping_partitions off on all nodes, a new node connects within seconds even while a dead member times
 //     out, although global still waits. If that member was only paused or cut off, and returns within seconds of the join,
 //     the two can lose each other's global names.

@@ -20,7 +20,10 @@ type groupPair struct {
 	sizes    [2]int // of the groups at the last attempt
 	reported bool
 
-	hasSuccess bool // a probe has succeeded since the last split, although its result may have expired
+	// mayBeOutage is set if a probe has succeeded or an attempt has failed since the last split. If probes fail after that, the
+	// network may have recovered only briefly. If the nodes refuse each other instead, the next attempt passes too, and the
+	// probes fail again. If a firewall also blocks most pairs, it can take many rounds until that attempt picks an open one.
+	mayBeOutage bool
 
 	disturbed string // like failedPair.disturbed, for state pairSplit
 
@@ -42,9 +45,9 @@ const partitionAttempts = 3
 //	             probes fail and none succeeds
 //	pairUnknown ───────────────────────────────▶ pairSplit
 //	     │                                       ▲   │   ▲
-//	     │ some probes     ┌─────────────────────┘   │   │ probes fail; if none
-//	     │ succeed, and    │ every pair   an attempt │   │ has succeeded, that
-//	     │ others fail     │ has failed     succeeds │   │ counts as a refusal
+//	     │ some probes     ┌─────────────────────┘   │   │ probes fail, which
+//	     │ succeed, and    │ every pair   an attempt │   │ counts as a refusal
+//	     │ others fail     │ has failed     succeeds │   │ unless mayBeOutage
 //	     ▼                 │                         ▼   │
 //	pairPartial ───────────┘                     pairReached
 //	     ▲                                           │
@@ -174,10 +177,10 @@ func (rules *Rules) removeFromGroupPairs(n *node) {
 func (rules *Rules) split(relation *groupPair, smaller, larger *group, now time.Time) {
 	// If a group has changed since the attempt, the port that responded may belong to a node that has left it.
 	isUnchanged := relation.sizes == [2]int{smaller.size, larger.size}
-	if relation.state == pairReached && isUnchanged && !relation.hasSuccess {
+	if relation.state == pairReached && isUnchanged && !relation.mayBeOutage {
 		relation.retry.refuse(now)
 	}
-	relation.hasSuccess = false
+	relation.mayBeOutage = false
 	if relation.retry.since.IsZero() {
 		relation.retry.since = now
 	}
@@ -251,6 +254,7 @@ func (rules *Rules) triedOnePair(q Request, to *node, a Answer, now time.Time) {
 	if !slices.Contains(a.Reached, to.Name) {
 		relation.tried = Pair{from.Name, to.Name, failureReason(from, to, a.Reason)}
 		relation.failures++
+		relation.mayBeOutage = true
 		return
 	}
 	if q.Kind == Probe {

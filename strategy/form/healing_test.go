@@ -38,6 +38,29 @@ func TestClusterHealsAsSoonAsItsNetwork(t *testing.T) {
 	}
 }
 
+// During a partition, the network recovers a few times, for long enough that a port responds, but not for a probe.
+func TestBriefRecoveriesDoNotDelayHealing(t *testing.T) {
+	forSeeds(t, 30, func(t *testing.T, s *scenario) {
+		s.names = expand([]string{fmt.Sprint("n1..n", pick(s, 2, 4, 10))})
+		split := 1 + s.choose.IntN(len(s.names)-1)
+		sides := slices.Concat(s.names[:split], []string{"/"}, s.names[split:])
+		s.do("start", append(slices.Clone(s.names), pick(s, "otp=24", "otp=27"))...)
+		s.wait(10 * time.Second)
+		s.do("distance", append([]string{"100ms"}, sides...)...)
+		s.do("cut", sides...)
+		for range pick(s, 1, 2, 10) {
+			s.wait(time.Minute + s.upTo(time.Second))
+			s.do("heal", sides...)
+			s.wait(250 * time.Millisecond)
+			s.do("cut", sides...)
+		}
+		s.wait(3 * time.Minute)
+		s.do("heal", sides...)
+		s.requireHealing(s.names)
+		require.Zero(t, s.lost, s.history())
+	})
+}
+
 func pick[T any](s *scenario, choices ...T) T { return choices[s.choose.IntN(len(choices))] }
 
 // upTo returns a random duration below the limit.

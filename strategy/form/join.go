@@ -119,7 +119,7 @@ func (rules *Rules) checkJoin(smaller, larger *group, orders *Orders) verdict {
 func (rules *Rules) updateState(relation *groupPair, smaller, larger *group, retried verdict, now time.Time) {
 	if rules.anyConnectable(smaller, larger) {
 		relation.retry.refused = false
-		relation.hasSuccess = true
+		relation.mayBeOutage = true
 		if retried == blocked {
 			relation.state = pairPartial
 		}
