@@ -21,8 +21,6 @@ jobs:
     if: github.event_name != 'schedule'
     runs-on: ubuntu-24.04
     timeout-minutes: 90 # the first run has no cache, which is saved only after a success
-    env:
-      GONODE_TEST_SEED: 1
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
@@ -32,15 +30,13 @@ jobs:
           cache-dependency-path: "**/go.sum"
       - run: make lint
       - run: make test
-      - run: sudo --preserve-env=HOME,GONODE_TEST_SEED env "PATH=$PATH" make test-ci
+      - run: sudo --preserve-env=HOME env "PATH=$PATH" make test-ci
 
   # New users install the latest Go release.
   latest-go:
     if: github.event_name != 'schedule'
     runs-on: ubuntu-24.04
     timeout-minutes: 30
-    env:
-      GONODE_TEST_SEED: 1
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
