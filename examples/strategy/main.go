@@ -1,31 +1,39 @@
-// Command strategy shows how to write a discovery strategy, using a function that returns the nodes to
-// connect to.
+// Command strategy is a Go node with a discovery strategy of its own. It connects to the nodes that have registered by
+// creating a file with their name in the directory "nodes":
+//
+//	mkdir nodes && touch nodes/shop@127.0.0.1
+//	go run ./examples/strategy --name go@127.0.0.1
 package main
 
 import (
 	"context"
-	"fmt"
+	"os"
 	"time"
 
+	"gonode/daemon"
+	"gonode/node"
 	"gonode/strategy"
 )
 
 func main() {
-	ctx, cancel := context.WithCancel(context.Background())
-	known := []string{"a@127.0.0.1", "b@127.0.0.1"} // a real strategy might query a database
-	registry := &strategy.Poll{
-		Interval: time.Second,
-		Ask: func(context.Context) (strategy.Set, error) {
-			return strategy.Set{Nodes: strategy.Nodes("registry", known...)}, nil
-		},
-	}
+	registry := &strategy.Poll{Interval: time.Second, Ask: func(context.Context) (strategy.Set, error) {
+		names, err := registeredNodes()
+		return strategy.Set{Nodes: strategy.Nodes("registry", names...)}, err
+	}}
+	daemon.Main(daemon.Options{Configure: func(cfg *node.Config) {
+		cfg.Topologies = append(cfg.Topologies, strategy.Source{Name: "registry", Strategy: registry})
+	}})
+}
 
-	// A real program would put the strategy in node.Config.Topologies, and the node would connect to the nodes that it
-	// finds. This program just prints them.
-	found := make(chan strategy.Set)
-	go registry.Run(ctx, found)
-	for _, n := range (<-found).Nodes {
-		fmt.Println("connect to", n.Name)
+// registeredNodes returns the names of all nodes. Your own strategy might query a database or an API here.
+func registeredNodes() ([]string, error) {
+	files, err := os.ReadDir("nodes")
+	if err != nil {
+		return nil, err
 	}
-	cancel()
+	var names []string
+	for _, file := range files {
+		names = append(names, file.Name())
+	}
+	return names, nil
 }

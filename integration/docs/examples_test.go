@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"image"
 	"image/png"
+	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -15,6 +16,7 @@ import (
 
 	"gonode/integration/beam"
 	"gonode/integration/harness"
+	"gonode/integration/manual"
 	"gonode/integration/needs"
 )
 
@@ -67,6 +69,32 @@ func TestSubscribeExampleReportsJoinsAndLeaves(t *testing.T) {
 		subscriberPrints("down other@127.0.0.1")
 		subscribe.Stop(syscall.SIGTERM)
 		subscriberPrints("the Go node is gone")
+	})
+}
+
+// The test checks that examples/strategy joins a cluster, follows its registry, and is the code that the manual shows.
+func TestStrategyExampleJoinsRegisteredNodes(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		_, section, _ := strings.Cut(harness.ReadFile(t, "docs/strategies.md"), "\n## Writing your own strategy\n")
+		for line := range strings.Lines(manual.Blocks(section, "go")[0]) {
+			require.Contains(t, harness.ReadFile(t, "examples/strategy/main.go"), line)
+		}
+		dir := t.TempDir()
+		require.NoError(t, os.Mkdir(filepath.Join(dir, "nodes"), 0o700))
+		register := func(name string) { require.NoError(t, os.WriteFile(filepath.Join(dir, "nodes", name), nil, 0o600)) }
+		shop, web, jobs := c.Beam("shop"), c.Beam("web"), c.Beam("jobs", func(o *beam.Options) { o.Hidden = true })
+		harness.Eval(t, shop, "pong", "net_adm:ping('web@127.0.0.1')")
+
+		register("gone@127.0.0.1")
+		register("shop@127.0.0.1")
+		program := c.Example("cd " + dir + " && exec strategy --name go@127.0.0.1")
+		harness.EvalWithin(t, web, "['go@127.0.0.1','shop@127.0.0.1']", "lists:sort(nodes())")
+		harness.Eval(t, jobs, "[]", "nodes(connected)")
+
+		register("jobs@127.0.0.1")
+		harness.EvalWithin(t, jobs, "['go@127.0.0.1']", "nodes(connected)")
+		program.Stop(syscall.SIGTERM)
 	})
 }
 

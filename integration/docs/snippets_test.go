@@ -88,6 +88,7 @@ func greet(context.Context, struct{ Name string }) (string, error)
 func resize(context.Context, Job) ([]byte, error)
 func locate(context.Context, struct{ IP string }) (string, error)
 func queryRegistry(context.Context) ([]string, error)
+func registeredNodes() ([]string, error)
 `
 
 // quotingPages lists the pages whose Go code is quoted from an example. TestGettingStartedQuotesExample,
