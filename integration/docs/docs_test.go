@@ -116,6 +116,10 @@ func TestDocumentation(t *testing.T) {
 				}
 			}
 		}
+		// The command for a local clone isn't in a code block. It must be all that a build needs.
+		n := harness.Newcomer{C: c}
+		succeeds(&n, n.Run("cd "+moduleBesideClone(t, &n)+" && go list -deps ."))
+
 		t.Run("OnlySyntaxOfCallsToOtherSoftware", func(t *testing.T) {
 			require.NotEmpty(t, foreign)
 			for _, command := range foreign {
