@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"net"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/dist"
 	"gonode/etf"
 )
@@ -23,15 +21,15 @@ func ExampleConn() {
 	go func() {
 		ended <- theirs.Serve(func(s *dist.Signal) error {
 			return theirs.Post(&dist.Signal{
-				Kind: dist.KindSend, From: gen.PID{Node: b.Name, ID: 1, Creation: 8}, To: s.From,
+				Kind: dist.KindSend, From: etf.PID{Node: b.Name, ID: 1, Creation: 8}, To: s.From,
 				Message: etf.Tuple{s.ToName, s.Message},
 			})
 		})
 	}()
 
 	err := ours.Send(context.Background(), &dist.Signal{
-		Kind: dist.KindSend, From: gen.PID{Node: a.Name, ID: 1, Creation: 7}, Target: dist.ToName, ToName: "echo",
-		Message: gen.Atom("hello"),
+		Kind: dist.KindSend, From: etf.PID{Node: a.Name, ID: 1, Creation: 7}, Target: dist.ToName, ToName: "echo",
+		Message: etf.Atom("hello"),
 	})
 	if err != nil {
 		fmt.Println(err)

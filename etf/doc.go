@@ -37,14 +37,14 @@
 //	Go type           Erlang term
 //	int64, *big.Int   integer; *big.Int only if int64 is too small
 //	float64           float
-//	gen.Atom          atom, a constant such as ok, true or nil
+//	Atom              atom, a constant such as ok, true or nil
 //	[]byte            binary; Elixir strings are binaries, see [Text]
 //	BitString         binary with an incomplete last byte
 //	Tuple             {a, b}
 //	List              [a, b]; Erlang's "text" is a list of code points (charlist)
 //	ImproperList      [a | b]
 //	Map               #{k => v}
-//	gen.PID, gen.Ref  process identifier, reference
+//	PID, Ref          process identifier, reference
 //	Port              port identifier
 //	Fun, Export       closure, reference to an exported function
 //	Record            native record (OTP 29)

@@ -14,7 +14,7 @@ const moduleChangeset gen.Atom = "Elixir.Ecto.Changeset"
 // StepError represents the {:error, step, value, changes} result of a failed Ecto.Multi. It wraps an *Error whose
 // Reason is the value, so errors.Is and [FieldErrors] work as they do for {:error, value}.
 type StepError struct {
-	Step    any    // the name of the operation that failed, usually a gen.Atom
+	Step    any    // the name of the operation that failed, usually an Atom
 	Err     *Error // the error that the operation returned
 	Changes Map    // the results of the earlier operations, which have been rolled back
 }

@@ -3,8 +3,6 @@ package etf_test
 import (
 	"fmt"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/etf"
 )
 
@@ -40,7 +38,7 @@ func ExampleReader() {
 	// A distribution frame contains several terms without a version byte.
 	frame := []byte("h\x02R\x00a\x07" + "w\x02hi")
 	var r etf.Reader
-	r.Begin(&etf.Decoder{Atoms: []any{gen.Atom("send")}}, frame)
+	r.Begin(&etf.Decoder{Atoms: []any{etf.Atom("send")}}, frame)
 	fmt.Println(r.Term(), r.Atom(), r.Err())
 	fmt.Println(r.Term(), r.Err())
 	// Output:
@@ -86,7 +84,7 @@ func ExampleText() {
 
 func ExampleKeyword() {
 	// The options for Shop.Catalog.list_products/1. Pass them to Node.RPC as the last argument.
-	opts := etf.Keyword("limit", 10, "order_by", etf.Keyword("desc", gen.Atom("price")))
+	opts := etf.Keyword("limit", 10, "order_by", etf.Keyword("desc", etf.Atom("price")))
 	fmt.Println(etf.FormatElixir(opts, 100))
 	// Output: [limit: 10, order_by: [desc: :price]]
 }

@@ -16,8 +16,8 @@ import (
 // Format returns term in Erlang syntax on one line, like io:format("~0tp"). [ParseText] can parse the result, except
 // for these types, which have no literal syntax in Erlang:
 //
-//	<node.id.serial>            gen.PID
-//	#Ref<node.3.2.1>            gen.Ref
+//	<node.id.serial>            PID
+//	#Ref<node.3.2.1>            Ref
 //	#Port<node.5>               Port
 //	#Fun<module.index.uniq>     Fun
 //	#module:name{field = v}     Record

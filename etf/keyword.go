@@ -8,10 +8,10 @@ import (
 )
 
 // Keyword returns a keyword list, the usual way to pass options to an Elixir function. The arguments alternate
-// between keys and values, as in package log/slog. A key is a string or a gen.Atom. Order is preserved, and keys may
+// between keys and values, as in package log/slog. A key is a string or an Atom. Order is preserved, and keys may
 // be repeated:
 //
-//	etf.Keyword("limit", 10, "order_by", etf.Keyword("desc", gen.Atom("price"))) // [limit: 10, order_by: [desc: :price]]
+//	etf.Keyword("limit", 10, "order_by", etf.Keyword("desc", etf.Atom("price"))) // [limit: 10, order_by: [desc: :price]]
 //
 // If a key has any other type or lacks a value, encoding the list fails.
 //

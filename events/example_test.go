@@ -4,8 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"ergo.services/ergo/gen"
-
+	"gonode/etf"
 	"gonode/events"
 )
 
@@ -15,7 +14,7 @@ func ExampleHub_Subscribe() {
 
 	sub := hub.Subscribe(context.Background())
 	hub.Publish(events.NodeUp{Node: "b@127.0.0.1"})
-	hub.Publish(events.NodeDown{Node: "a@127.0.0.1", Reason: gen.Atom("connection_closed")})
+	hub.Publish(events.NodeDown{Node: "a@127.0.0.1", Reason: etf.Atom("connection_closed")})
 	hub.Close()
 
 	for ev := range sub.All() {

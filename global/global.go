@@ -16,7 +16,7 @@ import (
 var ErrNoNodes = errors.New("no Erlang node is connected")
 
 // Register registers a local process under a global name, which can be any term. Note that the string "geo"
-// is a binary in Erlang, whereas gen.Atom("geo") is an atom. If any connected node knows another process by that name,
+// is a binary in Erlang, whereas etf.Atom("geo") is an atom. If any connected node knows another process by that name,
 // the error wraps gen.ErrTaken. A process can have several names, and registering one of them again succeeds.
 // A standby must retry Register, even right after the owner has exited, because some nodes may still list the owner.
 //

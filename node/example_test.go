@@ -28,8 +28,8 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	cart := gen.ProcessID{Name: "cart", Node: "shop@127.0.0.1"}
-	if err := n.Send(ctx, cart, gen.Atom("checkout")); err != nil {
+	cart := etf.ProcessID{Name: "cart", Node: "shop@127.0.0.1"}
+	if err := n.Send(ctx, cart, etf.Atom("checkout")); err != nil {
 		log.Fatal(err)
 	}
 }
@@ -72,7 +72,7 @@ func ExampleInline() {
 	}
 
 	var currency string
-	err = n.Call(ctx, gen.Atom("currencies"), "CH", etf.OK(&currency))
+	err = n.Call(ctx, etf.Atom("currencies"), "CH", etf.OK(&currency))
 	fmt.Println(currency, err)
 	// Output: CHF <nil>
 }
@@ -90,7 +90,7 @@ func ExampleServeMethods() {
 	}
 
 	var sum int
-	err = n.Call(ctx, gen.Atom("calc"), etf.Tuple{gen.Atom("add"), 2, 3}, etf.OK(&sum))
+	err = n.Call(ctx, etf.Atom("calc"), etf.Tuple{etf.Atom("add"), 2, 3}, etf.OK(&sum))
 	fmt.Println(sum, err)
 	// Output: 5 <nil>
 }
@@ -105,7 +105,7 @@ func ExampleServe() {
 	})
 
 	var greeting string
-	err := n.Call(ctx, gen.Atom("greeter"), "Ada", etf.OK(&greeting))
+	err := n.Call(ctx, etf.Atom("greeter"), "Ada", etf.OK(&greeting))
 	fmt.Println(greeting, err)
 	// Output: Hello, Ada <nil>
 }
@@ -134,8 +134,8 @@ func ExampleNode_Runtime() {
 	n.Runtime().SpawnRegister("counter", func() gen.ProcessBehavior { return &counter{} }, gen.ProcessOptions{})
 
 	var count int
-	n.Call(ctx, gen.Atom("counter"), 2, &count)
-	err := n.Call(ctx, gen.Atom("counter"), 3, &count)
+	n.Call(ctx, etf.Atom("counter"), 2, &count)
+	err := n.Call(ctx, etf.Atom("counter"), 3, &count)
 	fmt.Println(count, err)
 	// Output: 5 <nil>
 }
@@ -162,7 +162,7 @@ func ExampleMailbox() {
 	}()
 
 	var price int
-	err = n.Call(ctx, gen.Atom("prices"), gen.Atom("apple"), &price)
+	err = n.Call(ctx, etf.Atom("prices"), etf.Atom("apple"), &price)
 	fmt.Println(price, err)
 	// Output: 3 <nil>
 }

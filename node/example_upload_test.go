@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/etf"
 	"gonode/node"
 )
@@ -29,7 +27,7 @@ func ExampleServeMethods_upload() {
 	})
 
 	var lines int
-	err := n.Call(ctx, gen.Atom("text"), etf.Tuple{gen.Atom("count_lines"), "one\ntwo\n"}, etf.OK(&lines))
+	err := n.Call(ctx, etf.Atom("text"), etf.Tuple{etf.Atom("count_lines"), "one\ntwo\n"}, etf.OK(&lines))
 	fmt.Println(lines, err)
 	// Output: 2 <nil>
 }

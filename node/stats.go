@@ -74,7 +74,7 @@ type Stats struct {
 //	Waiting int                      // calls that are waiting for one of the service's workers
 //	Time    time.Duration            // total duration of the finished calls, from request to reply
 //	Within  map[time.Duration]uint64 // cumulative histogram: number of calls that took at most each duration
-//	Nodes   map[gen.Atom]uint64      // finished calls by caller's node, or by destination node in Outgoing
+//	Nodes   map[etf.Atom]uint64      // finished calls by caller's node, or by destination node in Outgoing
 //
 // After the first 500 names, the rest are counted together under "other", as are calls rejected because of
 // Config.MaxCalls. Outgoing calls made with [NoConnect] are not counted, because they usually come from
@@ -129,7 +129,7 @@ func (s Stats) Unfinished() string {
 //
 //	Connects uint64    // number of connections, including the current one; 0 if the node is unknown
 //	Down     time.Time // when the last connection was closed; zero if none has been
-//	Reason   gen.Atom  // why the last connection was closed, as in the nodedown event
+//	Reason   etf.Atom  // why the last connection was closed, as in the nodedown event
 //	Err      error     // the error that closed it; may be nil
 type Past = peers.Past
 

@@ -5,9 +5,8 @@ import (
 	"fmt"
 	"log"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/epmd"
+	"gonode/etf"
 	"gonode/node"
 	"gonode/pg"
 )
@@ -51,7 +50,7 @@ func Example_service() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	err = node.Serve(n, "geo", locate, node.OnStart(func(pid gen.PID) { groups.Join("geo", pid) }))
+	err = node.Serve(n, "geo", locate, node.OnStart(func(pid etf.PID) { groups.Join("geo", pid) }))
 	fmt.Println(err)
 }
 
@@ -72,10 +71,10 @@ func ExampleScope_Pick() {
 	}
 	// This node stands in for the web nodes.
 	box, _ := n.Mailbox("")
-	groups.Join(gen.Atom("web"), box.PID())
+	groups.Join(etf.Atom("web"), box.PID())
 	n.Export("Elixir.Shop.Catalog", "count_products", func() int { return 3 })
 
-	web, err := groups.Pick(ctx, gen.Atom("web"))
+	web, err := groups.Pick(ctx, etf.Atom("web"))
 	if err != nil {
 		log.Fatal(err)
 	}

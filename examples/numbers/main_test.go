@@ -6,8 +6,6 @@ import (
 	"sync"
 	"testing"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/etf"
 	"gonode/node"
 	"gonode/node/nodetest"
@@ -46,14 +44,14 @@ func TestHandOver(t *testing.T) {
 	const callers, calls = 4, 50
 	var mu sync.Mutex
 	given := make(map[int]bool)
-	service := gen.ProcessID{Name: "numbers", Node: gen.Atom(v1.Name())}
+	service := etf.ProcessID{Name: "numbers", Node: etf.Atom(v1.Name())}
 	var calling sync.WaitGroup
 	begun := make(chan struct{}, callers*calls)
 	for range callers {
 		calling.Go(func() { // ends after its calls
 			for range calls {
 				var number int
-				err := elixir.Node.Call(t.Context(), service, etf.Tuple{gen.Atom("next"), "invoice"}, etf.OK(&number))
+				err := elixir.Node.Call(t.Context(), service, etf.Tuple{etf.Atom("next"), "invoice"}, etf.OK(&number))
 				if err != nil {
 					t.Error(err)
 				}

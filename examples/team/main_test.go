@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"ergo.services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
+	"gonode/etf"
 	"gonode/internal/testkit/testenv"
 	"gonode/node/nodetest"
 	"gonode/pg"
@@ -48,12 +48,12 @@ func TestPlay(t *testing.T) {
 	defer groups.Close()
 	box, err := peer.Mailbox("")
 	require.NoError(t, err)
-	require.NoError(t, groups.Join(gen.Atom("team"), box.PID()))
+	require.NoError(t, groups.Join(etf.Atom("team"), box.PID()))
 	wait("members: 2")
-	for members := range groups.Watch(ctx, gen.Atom("team")) {
+	for members := range groups.Watch(ctx, etf.Atom("team")) {
 		if len(members) == 2 {
 			for _, pid := range members {
-				require.NoError(t, peer.Send(ctx, pid, gen.Atom("hello")))
+				require.NoError(t, peer.Send(ctx, pid, etf.Atom("hello")))
 			}
 			break
 		}
