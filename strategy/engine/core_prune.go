@@ -58,7 +58,8 @@ func (c *core) pruneAll(now time.Time, o *actions) {
 }
 
 // mayBeAmong reports whether the next dial of one of the given names may show that it leads to t. One failed dial after t has
-// come up settles that, so unreachable nodes don't hold up pruning for long.
+// come up settles that, so unreachable nodes don't hold up pruning for long. A node with several aliases does until they are
+// forgotten, after recentFor.
 func (c *core) mayBeAmong(unsettled []*target, t *target) bool {
 	return slices.ContainsFunc(unsettled, func(listed *target) bool {
 		return !listed.tried.After(t.since) && c.mayLeadTo(c.ownName(listed.name), t)
