@@ -18,8 +18,11 @@ const DefaultClusterDomain = "cluster.local"
 const namespaceFile = "/var/run/secrets/kubernetes.io/serviceaccount/namespace"
 
 // Kubernetes describes a headless service (clusterIP: None) whose pods run nodes. Its methods return
-// strategies that use the cluster's DNS and therefore need no API permissions. To discover pods that are not
-// yet ready, set publishNotReadyAddresses on the service.
+// strategies that use the cluster's DNS and therefore need no API permissions. CoreDNS usually caches
+// records for 30 seconds, so a new pod can take about 40 seconds to be discovered.
+//
+// To discover pods that are not yet ready, set publishNotReadyAddresses on the headless service. Don't set it on a
+// service that has clients, because their requests would go to those pods too.
 type Kubernetes struct {
 	// Service is the name of the service. It may include the namespace, as in "shop.prod", or be fully
 	// qualified, as in "shop.prod.svc.cluster.local". Required.
