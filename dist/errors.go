@@ -25,7 +25,8 @@ var (
 	ErrUnsupported = errors.New("not supported by the peer")
 
 	// ErrStale means that an exit or unlink signal is addressed to a process of an earlier incarnation of the peer. The
-	// signal is not sent, because OTP would close the connection on receiving it.
+	// signal is not sent, because OTP would close the connection on receiving it. Only signals to a BEAM are checked; see
+	// [Flags.IsBEAM].
 	ErrStale = errors.New("process of an earlier incarnation of the peer")
 )
 
