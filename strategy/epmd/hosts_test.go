@@ -160,3 +160,22 @@ func TestFirstExistingHostsFileIsUsed(t *testing.T) {
 		r.Until("nhere@here")
 	})
 }
+
+// The node would wait forever for a name that it can't dial.
+func TestLocalNodeOnLoopbackHostKeepsItsName(t *testing.T) {
+	for _, c := range []struct{ self, host, want string }{
+		{"go@10.0.0.1", "localhost", "go@10.0.0.1 shop@localhost"},
+		{"go@web", "127.0.0.1", "go@web shop@127.0.0.1"},
+		{"go@web", "localhost", "go@localhost shop@localhost"}, // the node can dial that name
+		{"go@10.0.0.1", "db", "go@db shop@db"},
+		{"other@10.0.0.1", "localhost", "go@localhost shop@localhost"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "hosts")
+			write(t, path, "'"+c.host+"'.")
+			client := &fakeHosts{names: map[string]string{c.host: "go shop"}}
+			r := strategytest.Run(t, &Strategy{Self: c.self, HostsFiles: []string{path}, Client: client})
+			require.Equal(t, c.want, r.Text(), c)
+		})
+	}
+}
