@@ -37,6 +37,13 @@ func TestSyntaxErrorsPointToLine(t *testing.T) {
 		{"a: 1\n\tb: 2\nc: 2\n", 2, "spaces instead of tabs"},
 		{"a: 1\n# B\xfcro\n", 2, "not UTF-8"},
 		{"a: 1\nb:\u00a02\nc: 3\n", 2, "a no-break space"},
+		{"a:\u00a01\nb: 2\n", 1, "a no-break space"},
+		{"# c\na:\u202f1 # d\n\n# e\nb: 2\n", 2, "a no-break space"},
+		{"a:\u00a0\n  b: 2\n", 1, "a no-break space"},
+		{"a:\n  b:\u00a0\n    - x\n    - y\n  c: 2\n", 2, "a no-break space"},
+		{"a:\n  - b:\u00a01\n    c: 2\n", 2, "a no-break space"},
+		{"a: @x\nb:\u00a02\nc: 3\n", 1, "in quotes"},
+		{"# a:\u00a0b\na: 'b:\u00a0c'\nb: @x\n", 3, "in quotes"},
 	} {
 		_, err := Parse("f.yaml", []byte(tt.text))
 		require.ErrorContains(t, err, fmt.Sprintf("f.yaml:%d:1: ", tt.line), tt.text)
