@@ -46,8 +46,12 @@ type Stats struct {
 	Unresolved  uint64 // connection attempts that failed because no address was found
 	Unreachable uint64 // connection attempts that failed before a TCP connection was established
 
-	Reconnects uint64              // number of times a peer reconnected
-	Downs      map[gen.Atom]uint64 // closed connections, by the reason in the nodedown event
+	// Reconnects is the number of times a peer reconnected. A connection isn't counted if it follows a hidden one that the
+	// same run of an Erlang or Go node had opened, because that is how a joining node probes the members. A hidden Go
+	// node counts such reconnects itself.
+	Reconnects uint64
+
+	Downs map[gen.Atom]uint64 // closed connections, by the reason in the nodedown event
 
 	dist.Stats // totals for all connections, open and closed
 
