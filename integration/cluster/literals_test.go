@@ -116,15 +116,30 @@ func announceNode(t *testing.T, name string, s strategy.Strategy) {
 
 // serveLoopbackEndpoint starts a mock of the Kubernetes API with one endpoint at 127.0.0.1, and returns the path of its kubeconfig.
 func serveLoopbackEndpoint(t *testing.T) string {
+	return serveEndpoints(t, `{"addresses": ["127.0.0.1"]}`, nil)
+}
+
+// serveEndpoints starts a mock of the Kubernetes API with one EndpointSlice, and returns the path of its kubeconfig. The slice
+// has the endpoints in first, and then those in each of the changes. They are JSON objects, separated by commas.
+func serveEndpoints(t *testing.T, first string, changes <-chan string) string {
+	const slice = `{"apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "addressType": "IPv4",
+		"metadata": {"name": "a", "namespace": "shop", "resourceVersion": "1"}, "endpoints": [%s]}`
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		if r.URL.Query().Has("watch") {
-			w.(http.Flusher).Flush()
-			<-r.Context().Done()
+		if !r.URL.Query().Has("watch") {
+			fmt.Fprintf(w, `{"apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSliceList", "metadata": {"resourceVersion": "1"},
+				"items": [`+slice+`]}`, first)
 			return
 		}
-		fmt.Fprint(w, `{"apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSliceList", "metadata": {"resourceVersion": "1"},
-			"items": [{"metadata": {"name": "a"}, "addressType": "IPv4", "endpoints": [{"addresses": ["127.0.0.1"]}]}]}`)
+		for {
+			w.(http.Flusher).Flush()
+			select {
+			case endpoints := <-changes:
+				fmt.Fprintf(w, `{"type": "MODIFIED", "object": `+slice+`}`, endpoints)
+			case <-r.Context().Done():
+				return
+			}
+		}
 	}))
 	t.Cleanup(server.Close)
 	path := filepath.Join(t.TempDir(), "config")
