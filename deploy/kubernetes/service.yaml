@@ -7,6 +7,7 @@ metadata:
 spec:
   clusterIP: None
   # With --min-members, a node becomes ready only after it joins the cluster, so it must be discoverable before then.
+  # Don't set this on a service that has clients, because their requests would go to pods that aren't ready.
   publishNotReadyAddresses: true
   selector: {app.kubernetes.io/name: gonode}
   ports:
