@@ -20,12 +20,15 @@ import (
 )
 
 // forming configures a Go node to form a cluster from the named nodes.
-func forming(names ...string) func(*node.Config) {
+func forming(names ...string) func(*node.Config) { return formingAt(strategy.Nodes("test", names...)) }
+
+// formingAt is like forming for nodes that may have explicit addresses.
+func formingAt(listed []strategy.Node) func(*node.Config) {
 	return func(cfg *node.Config) {
 		cfg.Hidden = true
 		cfg.Topologies = []strategy.Source{{Name: "shop", Form: true, Strategy: strategy.Func(
 			func(ctx context.Context, out chan<- strategy.Set) error {
-				return strategy.Send(ctx, out, strategy.Set{Nodes: strategy.Nodes("test", names...)})
+				return strategy.Send(ctx, out, strategy.Set{Nodes: listed})
 			})}}
 	}
 }
