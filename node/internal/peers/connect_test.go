@@ -186,14 +186,16 @@ func TestWhichReconnectsAreCounted(t *testing.T) {
 	for name, c := range map[string]struct {
 		flags     [3]dist.Flags
 		creations [3]uint32
+		lifetime  time.Duration
 		want      int
 	}{
-		"a node probes twice and joins":      {[3]dist.Flags{dist.Hidden, dist.Hidden, dist.Visible}, [3]uint32{1, 1, 1}, 0},
-		"a member is lost, probes and joins": {[3]dist.Flags{dist.Visible, dist.Hidden, dist.Visible}, [3]uint32{1, 1, 1}, 1},
-		"a member restarts and probes":       {[3]dist.Flags{dist.Visible, dist.Hidden, dist.Visible}, [3]uint32{1, 2, 2}, 1},
-		"a member flaps after its probe":     {[3]dist.Flags{dist.Hidden, dist.Visible, dist.Visible}, [3]uint32{1, 1, 1}, 1},
-		"a hidden node keeps restarting":     {[3]dist.Flags{dist.Hidden, dist.Hidden, dist.Hidden}, [3]uint32{1, 2, 3}, 2},
-		"a C node flaps":                     {[3]dist.Flags{cNode, cNode, cNode}, [3]uint32{1, 1, 1}, 2},
+		"a hidden node flaps":                {[3]dist.Flags{dist.Hidden, dist.Hidden, dist.Hidden}, [3]uint32{1, 1, 1}, 10 * time.Second, 2},
+		"a node probes twice and joins":      {[3]dist.Flags{dist.Hidden, dist.Hidden, dist.Visible}, [3]uint32{1, 1, 1}, 0, 0},
+		"a member is lost, probes and joins": {[3]dist.Flags{dist.Visible, dist.Hidden, dist.Visible}, [3]uint32{1, 1, 1}, 0, 1},
+		"a member restarts and probes":       {[3]dist.Flags{dist.Visible, dist.Hidden, dist.Visible}, [3]uint32{1, 2, 2}, 0, 1},
+		"a member flaps after its probe":     {[3]dist.Flags{dist.Hidden, dist.Visible, dist.Visible}, [3]uint32{1, 1, 1}, 0, 1},
+		"a hidden node keeps restarting":     {[3]dist.Flags{dist.Hidden, dist.Hidden, dist.Hidden}, [3]uint32{1, 2, 3}, 0, 2},
+		"a C node flaps":                     {[3]dist.Flags{cNode, cNode, cNode}, [3]uint32{1, 1, 1}, 0, 2},
 	} {
 		onNetwork(t, func(t *testing.T, w *network) {
 			a := w.start("a@h")
@@ -201,6 +203,7 @@ func TestWhichReconnectsAreCounted(t *testing.T) {
 				b := w.start("b@h", func(cfg *peers.Config) { cfg.Self.Flags, cfg.Self.Creation = flags, c.creations[i] })
 				b.connect("a@h")
 				synctest.Wait()
+				time.Sleep(c.lifetime)
 				b.close(t.Context())
 				synctest.Wait()
 			}
