@@ -62,6 +62,29 @@ func TestRemoteFunctionOutputReachesGoLog(t *testing.T) {
 	})
 }
 
+// The Go node has the sender's node format each event. If the callback's own event came back too, that would never end.
+func TestEventOfReportCallbackStaysOnItsNode(t *testing.T) {
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		var log transcript
+		b, g := c.Beam("b"), c.GoNode("go", func(cfg *node.Config) { cfg.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
+		var callback etf.Raw
+		term, err := b.QueryTerm(harness.Context(t), `fun Format(#{depth := Depth}) ->
+			Depth =:= 0 andalso logger:error(#{depth => 1}, #{report_cb => Format}),
+			{"report at depth ~b", [Depth]}
+		end`)
+		require.NoError(t, err)
+		require.NoError(t, etf.Unmarshal(term, &callback))
+
+		report, meta := map[gen.Atom]any{"depth": 0}, map[gen.Atom]any{"report_cb": callback}
+		require.NoError(t, g.RPC(harness.Context(t), b.Name(), "logger", "error", nil, report, meta))
+		harness.Eventually(t, "the callback's event is logged", func() bool {
+			return strings.Contains(b.Log()+log.String(), "report at depth 1")
+		})
+		require.NotContains(t, log.String(), "report at depth 1")
+		harness.Eventually(t, "the first event is logged", func() bool { return strings.Contains(log.String(), "report at depth 0") })
+	})
+}
+
 // The test also checks that remote processes can still print after the command has exited.
 func TestCallCommandPrintsRemoteOutput(t *testing.T) {
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {

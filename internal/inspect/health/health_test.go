@@ -177,6 +177,8 @@ func TestRulesReportExpectedProblems(t *testing.T) {
 		{"one missed pulse", []Node{healthyNode("a@h", eachPulse(func(i int, p *Pulse) { p.Silent = i == 2 }))}, nil},
 		{"two missed pulses", []Node{healthyNode("a@h", eachPulse(func(i int, p *Pulse) { p.Silent = i > 0 }))},
 			[]string{"a is connected, but doesn't answer"}},
+		{"two refused pulses", []Node{healthyNode("a@h", eachPulse(func(i int, p *Pulse) { p.Silent, p.AtLimit = i > 0, i > 0 }))},
+			[]string{"a can't start any more processes"}},
 		{"many nodes have the same problem", []Node{
 			healthyNode("a@h", eachPulse(func(i int, p *Pulse) { p.Silent = true })), healthyNode("b@h", eachPulse(func(i int, p *Pulse) { p.Silent = true })),
 			healthyNode("c@h", eachPulse(func(i int, p *Pulse) { p.Silent = true })),

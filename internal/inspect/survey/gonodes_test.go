@@ -210,7 +210,7 @@ func TestShutdownIsNoticedBetweenRunsOfWatch(t *testing.T) {
 
 // An overloaded node often stops because an application has failed.
 func TestShutdownOfSilentNodeIsNotTakenForClean(t *testing.T) {
-	require.Empty(t, endingAfterShutdown(t, func(n *member) { n.recordSilence(time.Now(), time.Now()) }))
+	require.Empty(t, endingAfterShutdown(t, func(n *member) { n.recordSilence(time.Now(), time.Now(), false) }))
 }
 
 // The application controller doesn't reply while an application is slow to stop, so a scan finds no masters then.

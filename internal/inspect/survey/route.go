@@ -110,7 +110,7 @@ func (s *Survey) openRoute(ctx context.Context, name string) bool {
 func (n *member) recordConnectError(err error, begin time.Time) {
 	now := time.Now()
 	if errors.Is(err, handshake.ErrTimeout) { // its host has accepted the connection, so the node itself hangs
-		n.recordSilence(begin, now)
+		n.recordSilence(begin, now, false)
 		return
 	}
 	cause := err.Error()

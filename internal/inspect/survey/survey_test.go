@@ -180,6 +180,30 @@ func TestExpensiveJobsDoNotRunOnHealthyNode(t *testing.T) {
 	require.Equal(t, []bool{true, true, true, false, false, false, true}, running, "watch, scan, sample, restarts, owners, Go, shutdown")
 }
 
+// A connection would halt the node.
+func TestNodeAtProcessLimitIsNotConnectedTo(t *testing.T) {
+	err := relayedError(&node.Exception{Class: "error", Reason: etf.Tuple{gen.Atom("erpc"), gen.Atom("system_limit")}})
+	require.NotErrorIs(t, err, errSilent, "explainSilence connects")
+
+	s := New(Config{Seed: "web@h"})
+	n := &member{Node: health.Node{Name: "jobs@h"}}
+	answered := &response{pulseResult: pulseResult{Pulse: health.Pulse{Processes: health.Usage{Used: 1000, Limit: 1024}}}}
+	s.store(t.Context(), n, answered)
+	require.True(t, s.canTakeOver(n))
+	s.store(t.Context(), n, &response{err: err})
+	require.False(t, s.canTakeOver(n))
+	s.store(t.Context(), n, answered)
+	require.True(t, s.canTakeOver(n))
+}
+
+func TestProcessLimitOfGatewayIsNotBlamedOnMember(t *testing.T) {
+	err := relayedError(&node.ExitReason{Term: gen.Atom("system_limit")})
+	require.NotErrorIs(t, err, errSilent, "explainSilence connects")
+	n := &member{}
+	New(Config{Seed: "web@h"}).store(t.Context(), n, &response{err: err})
+	require.False(t, n.IsAtLimit())
+}
+
 func TestQueriesWithoutDataAreMarkedFailedOrSkipped(t *testing.T) {
 	var n member
 	(&scanResult{Failed: map[health.Query]string{health.QueryFiles: "the query timed out"}}).store(&n)

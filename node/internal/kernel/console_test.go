@@ -62,3 +62,10 @@ func TestConsoleHandlesIORequestsAndLogEvents(t *testing.T) {
 	c.log(&process.Message{}, parse(t, `{log, warning, <<"disk left">>, #{}}`).(etf.Tuple))
 	require.Equal(t, "ab\xffc[warning] <<\"disk left\">>\n", output.String())
 }
+
+func TestConsolePrintsMessageOfVMWithoutCallingItsNode(t *testing.T) {
+	var output strings.Builder
+	c := &console{out: &output}
+	c.log(&process.Message{}, parse(t, `{log, error, "~s~n", ["Too many processes\n"], #{}}`).(etf.Tuple))
+	require.Equal(t, "[error] Too many processes\n", output.String())
+}
