@@ -56,6 +56,29 @@ func TestWatchReadyExampleReportsRunningApplications(t *testing.T) {
 	})
 }
 
+// The test checks what docs/events.md says about the probes that a visible Go node receives while another one forms the cluster.
+func TestProbesAreReportedAsHiddenNodes(t *testing.T) {
+	needs.Docs(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		log := filepath.Join(t.TempDir(), "hook.log")
+		c.Gonode(`run --name hooks@127.0.0.1 --strategy epmd --hosts a@127.0.0.1 ` +
+			`--hook 'echo "$GONODE_EVENT $GONODE_EVENT_NODE $GONODE_EVENT_HIDDEN" >> ` + log + `'`)
+		a := c.Beam("a")
+		a.Eval(t, "gonode_test:recorder(visible)")
+		harness.EvalWithin(t, a, "['hooks@127.0.0.1']", "nodes()")
+		harness.EvalWithin(t, a, "ok", `catch gen_server:call({cluster_events, 'hooks@127.0.0.1'},
+			{subscribe, whereis(visible), [{node_type, visible}]})`)
+
+		c.Beam("b")
+		c.Gonode("run --name former@127.0.0.1 --strategy epmd --hosts a@127.0.0.1,b@127.0.0.1 --form")
+		harness.Eventually(t, "the hook runs for a probe, and for the visible connection", func() bool {
+			text, _ := os.ReadFile(log) // it doesn't exist until the hook has run
+			return regexp.MustCompile(`(?s)nodeup b@\S+ true\n.*nodedown b@\S+ true\n.*nodeup b@\S+ false`).Match(text)
+		})
+		harness.EvalWithin(t, a, "[{nodeup,'b@127.0.0.1',[{node_type,visible}]}]", "gonode_test:recorded(visible)")
+	})
+}
+
 // The test checks that the Elixir and Erlang subscribers can start before the Go node does, and keep working after it
 // restarts.
 func TestSubscriberExamplesSurviveGoNodeRestart(t *testing.T) {

@@ -51,7 +51,9 @@ func TestMigrationGuide(t *testing.T) {
 
 			c.Shell("cd " + dir + " && exec " + replace)
 			harness.EvalWithin(t, web, "['shop@127.0.0.1']", "nodes()")
+			startGonodeEvents(&shop, `children = [{Gonode.Events, basename: "go"}]`)
 			follow(&shop, manual.Blocks(guide, "elixir")[0])
+			shop.Says("flush()", `{:nodeup, :"shop@127.0.0.1"}`)
 		})
 	})
 }
