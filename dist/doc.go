@@ -17,6 +17,10 @@
 //
 // The protocol is described in "Distribution Protocol" and "External Term Format" of the ERTS user's guide.
 //
+// Ergo implements the same protocol as erlang23 in ergo.services/proto. gonode doesn't use that module, because with real Erlang
+// nodes, its commit 99030f9 delivers the messages of one sender out of order, answers net_adm:ping/1 with pang, makes
+// global:sync/0 hang on the Erlang side, doesn't answer rpc or erpc, and reduces exit reasons to an atom.
+//
 // The following notes add what Erlang nodes expect from a peer, and what breaks them. They were checked against real nodes
 // running OTP 23.2.6, 25.2.3, 27.3.4.1 and 29.1.1, unless a statement names fewer releases. Information about OTP 24, 26
 // and 28 comes from OTP's source code. The other parts of the protocol are documented in the packages that implement them:
