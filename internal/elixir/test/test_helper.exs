@@ -1,4 +1,5 @@
-ExUnit.start(assert_receive_timeout: 60_000, timeout: 600_000)
+seed = String.to_integer(System.get_env("GONODE_TEST_SEED", "0"))
+ExUnit.start(assert_receive_timeout: 60_000, timeout: 600_000, seed: seed)
 
 {:module, _, server_code, _} =
   defmodule Gonode.TestServer do
