@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"cloud.google.com/go/civil"
-	"ergo.services/ergo/gen"
 	"github.com/cockroachdb/apd/v3"
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -35,13 +34,14 @@ func documentedTypes() map[string]reflect.Type {
 	types := map[string]reflect.Type{
 		"any": reflect.TypeFor[any](), "[]byte": reflect.TypeFor[[]byte](), "[]rune": reflect.TypeFor[[]rune](),
 		"etf.Atom": reflect.TypeFor[etf.Atom](), "map[etf.Atom]int": reflect.TypeFor[map[etf.Atom]int](),
+		"etf.PID": reflect.TypeFor[etf.PID](), "etf.Ref": reflect.TypeFor[etf.Ref](),
 		"struct{ UserID int }": reflect.TypeFor[struct{ UserID int }](), "struct{ A int }": reflect.TypeFor[struct{ A int }](),
 		"map[string]struct{}":       reflect.TypeFor[map[string]struct{}](),
 		"pgtype.Range[pgtype.Int4]": reflect.TypeFor[pgtype.Range[pgtype.Int4]](),
 	}
 	for _, v := range []any{
 		false, 0, uint8(0), new(big.Int), 0.0, float32(0), "", []int{}, [2]int{}, map[string]int{},
-		new(int), etf.Tuple{}, gen.PID{}, gen.Ref{}, etf.Port{}, etf.Fun{}, etf.Export{}, etf.Raw{},
+		new(int), etf.Tuple{}, etf.Port{}, etf.Fun{}, etf.Export{}, etf.Raw{},
 		time.Time{}, time.Second, civil.Date{}, etf.Decimal(""), decimal.Decimal{}, apd.Decimal{}, big.Float{}, json.Number(""),
 		uuid.UUID{}, netip.Addr{}, url.URL{}, json.RawMessage{}, sql.NullInt64{}, sql.Null[int]{}, mo.Option[int]{},
 		pgtype.Numeric{}, pgtype.UUID{}, pgtype.Int8{}, pgtype.Timestamptz{}, pgtype.Timestamp{}, pgtype.Date{}, pgtype.Time{},
