@@ -132,6 +132,10 @@ func (s *scenario) start(topology, pattern string) {
 	s.wait(time.Second)
 }
 
+// minBootTime is less than a real node needs to start. A node that restarted in no time would answer probes before its peers
+// had reported its death, and the rules would take it for a node that is still connected to them.
+const minBootTime = 20 * time.Millisecond
+
 // injectFaults causes random faults. It then heals the network.
 func (s *scenario) injectFaults() {
 	names := s.names
@@ -147,7 +151,7 @@ func (s *scenario) injectFaults() {
 			s.do("cut", names[0], "/", names[1])
 		case 2:
 			s.do("kill", names[0])
-			s.wait(time.Duration(s.choose.IntN(3000)) * time.Millisecond)
+			s.wait(max(minBootTime, time.Duration(s.choose.IntN(3000))*time.Millisecond))
 			s.do("start", names[0], "topology="+s.nodes[names[0]].topology)
 		case 3:
 			s.do("leave", names[0])
