@@ -169,7 +169,9 @@ func (in *Inbound) MeasureLater() (end func(CallResult)) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	t := in.timing
-	in.timing = timing{}
+	if !in.ended { // see progress
+		in.timing = timing{}
+	}
 	return func(result CallResult) { t.record(in.From.Node, result, time.Now()) }
 }
 
