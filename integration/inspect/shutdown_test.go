@@ -15,6 +15,7 @@ import (
 )
 
 // The node starts its distribution at run time, as RabbitMQ does, so its connections close before kernel_safe_sup exits.
+// Each step waits for the watcher's helper, which can miss the exit of an application that it is just joining.
 func TestShutdownIsCleanAfterApplicationsHaveStopped(t *testing.T) {
 	needs.Long(t)
 	for name, apps := range map[string][2]string{"in order": {"plugin", "broker"}, "out of order": {"broker", "plugin"}} {
@@ -27,9 +28,11 @@ func TestShutdownIsCleanAfterApplicationsHaveStopped(t *testing.T) {
 				harness.Eval(t, shop, "true", "{ok, _} = net_kernel:start(['shop@127.0.0.1', longnames]), erlang:set_cookie(node(), '%s')", harness.Cookie)
 				s := surveyStoppingNode(c, shop)
 				harness.Eval(t, shop, "ok", `First = gonode_stopping:watcher(plugin),
-					application:stop(%s),
-					gonode_stopping:await_next_watcher(First),
-					application:stop(%s),
+					application:stop(%[1]s),
+					Next = gonode_stopping:await_next_watcher(First),
+					Next = gonode_stopping:watcher(%[2]s),
+					application:stop(%[2]s),
+					Next = gonode_stopping:watcher(listeners),
 					spawn(init, stop, []), ok`, apps[0], apps[1])
 				require.Equal(t, health.Stopped, awaitEnding(t, s))
 			})
