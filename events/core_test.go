@@ -200,6 +200,43 @@ func TestBurstOfSubscribersIsBatched(t *testing.T) {
 	require.Equal(t, 3*maxCatchUps, strings.Count(got, ": +a +b ok")+strings.Count(got, ": +a ok +b"))
 }
 
+// A subscriber whose catch-up has to wait for a later batch must not receive the events of its former group as well.
+func TestBurstOfCallsWithoutRelayRepeatsNoEvent(t *testing.T) {
+	const callers = maxCatchUps + 1
+	s := newScript()
+	s.do(t, "up go")
+	s.do(t, "subscribe idle@go")
+	for i := range callers {
+		s.do(t, "subscribe p%d@go", i)
+	}
+	s.do(t, "down go")
+	s.do(t, "up go")
+	for i := range callers {
+		s.do(t, "members p%d@go", i)
+	}
+	s.do(t, "up b")
+	require.Equal(t, callers+1, strings.Count(s.do(t, "wait %v", resumeDelay), "+b"))
+}
+
+// The server may read a relay's announcement after the nodedown that followed it. The node can still restart after that,
+// and give a subscriber's pid to another process.
+func TestLateAnnouncementOfRelayDoesNotHideRestart(t *testing.T) {
+	s := newScript()
+	s.do(t, "up fixed")
+	s.do(t, "subscribe old@fixed")
+	s.do(t, "down fixed")
+	s.do(t, "hold from fixed")
+	s.do(t, "up fixed")
+	require.True(t, stepSignals(&s.node("fixed").out), "the announcement reaches the mailbox")
+	s.do(t, "down fixed")
+
+	s.do(t, "restart fixed")
+	require.Equal(t, s.process("old@fixed").pid, s.process("stranger@fixed").pid)
+	s.do(t, "wait %v", resumeDelay)
+	require.Empty(t, s.do(t, "up b"))
+	require.Equal(t, "0 subscribers 0 disconnected 0 relays 0 monitors", s.do(t, "counts"))
+}
+
 // TestServerKeepsDeliveryGuarantees applies random events, interleaves their delivery at random, and checks the guarantees
 // that NewServer documents.
 func TestServerKeepsDeliveryGuarantees(t *testing.T) {
