@@ -446,6 +446,75 @@ func TestVisitorEventsRequireOption(t *testing.T) {
 	require.False(t, h.Subscribe(t.Context(), Since(0), Visitors()).Resumed())
 }
 
+// visit publishes the NodeUp and NodeDown of a hidden connection, as a probe causes them.
+func visit(h *Hub, node string, visitor bool) {
+	h.Publish(NodeUp{Node: node, Hidden: true, Visitor: visitor})
+	h.Publish(NodeDown{Node: node, Hidden: true, Visitor: visitor})
+}
+
+func TestVisibleOnlyLeavesOutHiddenNodes(t *testing.T) {
+	for name, test := range map[string]struct {
+		options []Option
+		initial []string
+	}{
+		"members":  {nil, []string{"(+b)", "="}},
+		"visitors": {[]Option{Visitors()}, []string{"(+b)", "="}},
+		"since":    {[]Option{Since(3), Visitors()}, []string{"-a", "+b", "="}},
+		"recent":   {[]Option{Recent(), Discovery()}, []string{"+a", "-a", "+b", "!b", "="}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var h Hub
+			visit(&h, "a", false)
+			publish(&h, "+a", "-a", "+b")
+			h.Publish(NodeUp{Node: "a", Hidden: true})
+			h.Publish(Decision{Node: "b"})
+			for range historySize { // the Hub discards some of these events, but Since doesn't need them
+				visit(&h, "command", true)
+			}
+			s := h.Subscribe(t.Context(), append(test.options, VisibleOnly())...)
+			defer s.Close()
+			require.Equal(t, test.initial, ready(s))
+
+			h.Publish(NodeDown{Node: "a", Hidden: true})
+			visit(&h, "command", true)
+			publish(&h, "+a", "-b")
+			require.Equal(t, []string{"+a", "-b"}, ready(s))
+		})
+	}
+}
+
+func TestSyncedCountsOnlyVisibleNodesWithVisibleOnly(t *testing.T) {
+	var h Hub
+	publish(&h, "+a")
+	h.Publish(NodeUp{Node: "shell", Hidden: true})
+	s := h.Subscribe(t.Context(), VisibleOnly(), Since(2))
+	defer s.Close()
+	ev, _ := s.TryNext()
+	require.Equal(t, 1, ev.(Synced).Members)
+}
+
+func TestSlowSubscriberWithVisibleOnlyGetsTheLatestVisibleState(t *testing.T) {
+	var h Hub
+	publish(&h, "+a")
+	s := h.Subscribe(t.Context(), VisibleOnly(), Buffer(4))
+	defer s.Close()
+	for range 100 {
+		visit(&h, "b", false)
+	}
+	require.Equal(t, []string{"(+a)", "="}, ready(s), "hidden nodes don't fill the buffer")
+
+	publish(&h, "-a")
+	for range 100 {
+		for _, node := range []string{"a", "b"} {
+			visit(&h, node, false)
+			publish(&h, "+"+node, "-"+node)
+		}
+	}
+	h.Publish(NodeUp{Node: "a", Hidden: true})
+	publish(&h, "+b")
+	require.Equal(t, []string{"~400", "-a", "+b"}, ready(s))
+}
+
 func TestProblemsAreDecisionsWithoutTheOption(t *testing.T) {
 	var hub Hub
 	plain, detailed := hub.Subscribe(t.Context(), Discovery()), hub.Subscribe(t.Context(), Problems())

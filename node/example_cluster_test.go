@@ -30,7 +30,7 @@ func Example_cluster() {
 	defer n.Shutdown(context.Background())
 
 	// A subscription begins with a NodeUp for each node that is already connected.
-	for event := range n.Events().Subscribe(ctx).All() {
+	for event := range n.Events().Subscribe(ctx, events.VisibleOnly()).All() {
 		switch event := event.(type) {
 		case events.NodeUp:
 			fmt.Println(event.Node, "is up")

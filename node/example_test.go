@@ -172,7 +172,7 @@ func ExampleNode_Events() {
 	ctx, n := context.Background(), startExampleNode()
 	defer n.Shutdown(context.Background())
 
-	for event := range n.Events().Subscribe(ctx).All() {
+	for event := range n.Events().Subscribe(ctx, events.VisibleOnly()).All() {
 		switch event := event.(type) {
 		case events.NodeUp:
 			fmt.Println(event.Node, "is up")
