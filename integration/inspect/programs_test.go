@@ -67,8 +67,15 @@ func asFunction(text string) string {
 	return fmt.Sprintf("check({%s}) -> %s, {%s}.", strings.Join(header.Needs(), ", "), body, strings.Join(header.Defines, ", "))
 }
 
-// embeddedPrograms returns the text of each Erlang file of the product, by its path.
-func embeddedPrograms(t *testing.T) map[string]string { return productFiles(t, ".erl") }
+// embeddedPrograms returns the text of each Erlang file of the product that nodes interpret, by its path. That leaves out only
+// the modules of the Erlang library, which users compile.
+func embeddedPrograms(t *testing.T) map[string]string {
+	programs := productFiles(t, ".erl")
+	maps.DeleteFunc(programs, func(name, text string) bool {
+		return path.Dir(name) == harness.ErlangLibrary && strings.Contains(text, "\n-module(")
+	})
+	return programs
+}
 
 // productFiles returns the text of each file of the product that has the given extension, by its path.
 func productFiles(t *testing.T, extension string) map[string]string {
