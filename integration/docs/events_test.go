@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -79,63 +78,60 @@ func TestProbesAreReportedAsHiddenNodes(t *testing.T) {
 	})
 }
 
-// The test checks that the Elixir and Erlang subscribers can start before the Go node does, and keep working after it
-// restarts.
+// The test checks that the Elixir and Erlang subscribers can start before the Go node does, and report a node that has died
+// while the Go node restarted. It starts Elixir as the example's comment does.
 func TestSubscriberExamplesSurviveGoNodeRestart(t *testing.T) {
 	needs.Long(t)
 	harness.WithElixir(t, func(t *testing.T, c *harness.Cluster) {
-		iex := startIEx(c, "subscribe/subscriber.ex")
+		command, _, _ := strings.Cut(harness.ReadFile(t, "examples/subscribe/subscriber.ex"), "\n")
+		iex := harness.Newcomer{C: c}
+		iex.Run(strings.NewReplacer("# ", "MIX_BUILD_ROOT='"+t.TempDir()+"' exec ", "secret", harness.Cookie).Replace(command))
 		iex.Says(`Supervisor.start_link([{Subscriber, :"subscribe@127.0.0.1"}], strategy: :one_for_one, max_restarts: 0)`, "{:ok, #PID")
-		erl := c.Beam("erl", harness.Hidden)
+		erl := c.Beam("erl", harness.Hidden, harness.CodePath(c.CompileErlangLibrary()))
 		loadExample(t, erl, "subscribe/subscriber.erl")
 		harness.Eval(t, erl, "true", "is_pid(subscriber:start('subscribe@127.0.0.1'))")
 		bothPrint := func(line string) {
 			iex.Shows(iex.Erl, line)
 			harness.Eventually(t, "the Erlang process prints "+line, func() bool { return strings.Contains(erl.Log(), line) })
 		}
-		for i, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM} {
-			other := c.Beam([]string{"first", "second"}[i], harness.Hidden)
-			subscribe := c.Example("exec subscribe --name subscribe@127.0.0.1 --strategy epmd --hosts " + other.Name())
-			bothPrint("up " + other.Name())
-			other.Kill()
-			bothPrint("down " + other.Name())
-			require.NoError(t, subscribe.Cmd.Process.Signal(signal))
-			harness.Eventually(t, "the Go node exits", subscribe.Ended)
-			bothPrint("the Go node is gone")
-		}
+		const start = "exec subscribe --name subscribe@127.0.0.1 --strategy epmd --hosts "
+
+		first := c.Beam("first")
+		subscribe := c.Example(start + first.Name())
+		bothPrint("up " + first.Name())
+		require.NoError(t, subscribe.Cmd.Process.Kill())
+		harness.Eventually(t, "the Go node exits", subscribe.Ended)
+		first.Kill()
+
+		second := c.Beam("second")
+		c.Example(start + second.Name())
+		bothPrint("up " + second.Name())
+		second.Kill()
+		bothPrint("down " + second.Name())
+		bothPrint("down " + first.Name())
 	})
 }
 
-// The test checks that both subscribers wait while their node has no name, and forget an event that arrives after DOWN.
-func TestSubscriberExamplesWaitForNameAndForgetLateEvents(t *testing.T) {
+// The test checks that the subscribers wait while their node has no name, and that a node can run several of them.
+func TestSubscriberExamplesWaitForName(t *testing.T) {
 	harness.WithElixir(t, func(t *testing.T, c *harness.Cluster) {
 		c.GoNode("go")
 		script := filepath.Join(t.TempDir(), "script.exs")
 		require.NoError(t, os.WriteFile(script, []byte(`
-			Code.require_file("subscriber.ex")
-			{:ok, _, code} = :compile.file(~c"subscriber.erl", [:binary])
-			:code.load_binary(:subscriber, ~c"subscriber.erl", code)
+			Code.require_file("internal/elixir/lib/gonode/events.ex")
+			Code.require_file("examples/subscribe/subscriber.ex")
 			{:ok, output} = StringIO.open("")
 			Process.group_leader(self(), output)
-			{:ok, elixir} = Subscriber.start_link(:"go@127.0.0.1")
-			subscribers = [elixir, :subscriber.start(:"go@127.0.0.1")]
-			Enum.each(subscribers, &Process.link/1)
-
-			# Sends the messages to both subscribers until they have printed the line this many times in total.
-			await = fn line, count, messages ->
-			  Enum.find(Stream.interval(10), fn _ ->
-			    for pid <- subscribers, message <- messages, do: send(pid, message)
-			    length(String.split(elem(StringIO.contents(output), 1), line)) > count
-			  end)
+			for _ <- 1..2 do
+			  {:ok, _} = Subscriber.start_link(:"go@127.0.0.1")
+			  Process.link(:subscriber.start(:"go@127.0.0.1"))
 			end
 
-			await.("up early", 2, nodeup: :early)
 			{:ok, _} = Node.start(:"shop@127.0.0.1")
 			Node.set_cookie(String.to_atom(System.get_env("GONODE_COOKIE")))
-			await.("up shop", 2, [])
-			for pid <- subscribers, message <- [{:DOWN, make_ref(), :process, nil, :noconnection}, {:nodeup, :late}], do: send(pid, message)
-			await.("up shop", 4, [])
-			await.("up late", 4, nodeup: :late)`), 0o600))
-		c.Shell("cd " + harness.Root + "/examples/subscribe && exec elixir '" + script + "'").Exits(0)
+			expected = {"", String.duplicate("up shop@127.0.0.1\n", 4)}
+			Enum.find(Stream.interval(10), fn _ -> StringIO.contents(output) == expected end)`), 0o600))
+		modules := c.CompileErlangLibrary(harness.Root + "/examples/subscribe/subscriber.erl")
+		c.Shell("cd " + harness.Root + " && exec elixir -pa '" + modules + "' '" + script + "'").Exits(0)
 	})
 }

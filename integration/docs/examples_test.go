@@ -52,15 +52,17 @@ $`, client.Stdout.String())
 func TestSubscribeExampleReportsJoinsAndLeaves(t *testing.T) {
 	needs.Long(t)
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
-		shop := c.Beam("shop")
+		shop := c.Beam("shop", harness.CodePath(c.CompileErlangLibrary()))
 		subscribe := c.Example("exec subscribe --name subscribe@127.0.0.1 --strategy epmd --hosts shop@127.0.0.1,other@127.0.0.1")
 		subscribe.Prints("up +shop@127.0.0.1")
 		loadExample(t, shop, "subscribe/subscriber.erl")
 		harness.Eval(t, shop, "true", "is_pid(subscriber:start('subscribe@127.0.0.1'))")
-		// Each step waits for the subscriber, because an event that is still on its way may arrive after 'DOWN'.
 		subscriberPrints := func(line string) {
 			harness.Eventually(t, "the Erlang process has printed "+line, func() bool { return strings.Contains(shop.Log(), line) })
 		}
+		shell := c.Beam("shell", harness.Hidden)
+		harness.Eval(t, shell, "pong", "net_adm:ping('subscribe@127.0.0.1')")
+		shell.Kill()
 		other := c.Beam("other")
 		subscribe.Prints("up +other@127.0.0.1")
 		subscriberPrints("up other@127.0.0.1")
@@ -68,7 +70,7 @@ func TestSubscribeExampleReportsJoinsAndLeaves(t *testing.T) {
 		subscribe.Prints("down +other@127.0.0.1 connection_closed")
 		subscriberPrints("down other@127.0.0.1")
 		subscribe.Stop(syscall.SIGTERM)
-		subscriberPrints("the Go node is gone")
+		require.NotContains(t, subscribe.Stdout.String()+shop.Log(), "shell@", "hidden nodes aren't printed")
 	})
 }
 
