@@ -27,9 +27,10 @@ type fakeLink struct {
 	done   chan error
 	log    *logged
 
-	mu   sync.Mutex
-	sent []sent
-	err  error // returned by send
+	mu    sync.Mutex
+	sent  []sent
+	err   error         // returned by send
+	pause time.Duration // how long the next call of refresh blocks the strategy
 }
 
 type sent struct {
@@ -54,7 +55,23 @@ func (l *logged) count(text string) int {
 	return strings.Count(l.b.String(), text)
 }
 
-func (a *fakeLink) refresh()        {}
+func (a *fakeLink) refresh() {
+	a.mu.Lock()
+	pause := a.pause
+	a.pause = 0
+	a.mu.Unlock()
+	time.Sleep(pause)
+}
+
+// pauseFor stops the strategy at its next heartbeat, as a pause of its machine would, and waits until it runs again.
+func (a *fakeLink) pauseFor(d time.Duration) {
+	a.mu.Lock()
+	a.pause = d
+	a.mu.Unlock()
+	time.Sleep(DefaultInterval + d)
+	synctest.Wait()
+}
+
 func (a *fakeLink) inspect(*Packet) {}
 func (a *fakeLink) String() string  { return "the air" }
 
@@ -320,4 +337,36 @@ func TestWarnsWhenNoHeartbeatsArrive(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestPauseIsNotTakenForSilence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := startRun(t, &Strategy{Self: "a@h"}, true)
+		a.deliver(Heartbeat, "b@h")
+		require.Equal(t, "b@h", a.next())
+		for range 3 {
+			a.pauseFor(time.Minute)
+			require.Equal(t, "nothing", a.next())
+			a.deliver(Heartbeat, "b@h")
+		}
+		require.Zero(t, a.log.count("no gossip heartbeats"))
+
+		time.Sleep(5 * DefaultInterval)
+		synctest.Wait()
+		require.Equal(t, "", a.next(), "earlier pauses don't delay the expiry")
+		require.EqualError(t, a.stop(), "enough")
+	})
+}
+
+func TestSilentNodeExpiresAlthoughPausesRecur(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := startRun(t, &Strategy{Self: "a@h"}, true)
+		a.deliver(Heartbeat, "b@h")
+		require.Equal(t, "b@h", a.next())
+		for range 5 {
+			a.pauseFor(time.Minute)
+		}
+		require.Equal(t, "", a.next())
+		require.EqualError(t, a.stop(), "enough")
+	})
 }
