@@ -14,7 +14,7 @@ import (
 	"gonode/strategy"
 )
 
-func TestInvalidNodeIsLoggedOnceIfItComesAndGoes(t *testing.T) {
+func TestInvalidNodeIsLoggedAgainOnlyAfterAnHourWithoutIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		source := make(manualStrategy)
@@ -24,6 +24,10 @@ func TestInvalidNodeIsLoggedOnceIfItComesAndGoes(t *testing.T) {
 			source.publish()
 		}
 		require.Equal(t, 1, strings.Count(log.String(), "ignoring invalid nodes"))
+
+		time.Sleep(time.Hour)
+		source.publish("not valid")
+		require.Equal(t, 2, strings.Count(log.String(), "ignoring invalid nodes"))
 	})
 }
 

@@ -18,8 +18,94 @@ import (
 	"gonode/dist"
 	"gonode/dist/handshake"
 	"gonode/epmd"
+	"gonode/events"
 	"gonode/strategy"
+	"gonode/strategy/form"
 )
+
+// Each warning is logged once while its cause lasts, and again if the cause returns after a repair. The faults and repairs are events
+// of TestCore, and each fault keeps being reported to the core, as it would be by a strategy or by dials.
+func TestWarningReturnsWithItsCause(t *testing.T) {
+	tests := map[string]struct{ fault, repair, warning string }{
+		"unreachable node":         {"down a@h; fail a@h", "up a@h; ok a@h", "can't connect to node"},
+		"wrong cookie":             {"down a@h; refuse a@h", "up a@h; ok a@h", "can't connect to node"},
+		"timeout":                  {"timeout a@h; fail a@h", "up a@h; ok a@h", "node stopped responding"},
+		"too few members":          {"down other@h", "up other@h peer", "cluster has too few members"},
+		"failed strategy":          {"error list refused", "set list a@h", "discovery failed"},
+		"partial result":           {"partial list", "set list a@h", "discovery failed"},
+		"empty result":             {"set list", "set list a@h", "discovery failed"},
+		"failure beside a warning": {"partial list", "warning list a@h", "discovery failed"},
+		"settings":                 {"warning list a@h", "set list a@h", "check the settings"},
+		"invalid node":             {"set list a@h invalid", "set list a@h", "ignoring invalid nodes"},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			s := newScript()
+			s.core.minMembers = 2
+			now := s.epoch
+			// repeat reports the events every minute for an hour, and returns how often the warning was logged.
+			repeat := func(lines string) int {
+				for range 60 {
+					now = now.Add(time.Minute)
+					for event := range strings.SplitSeq(lines, ";") {
+						words := strings.Fields(event)
+						require.NoError(t, s.event(words[0], words[1:], now))
+						s.tick(now)
+					}
+				}
+				return strings.Count(s.logged(), "WARN "+test.warning)
+			}
+			require.Zero(t, repeat("set list a@h; up a@h; ok a@h; up other@h peer"))
+			for range 3 {
+				require.Equal(t, 1, repeat(test.fault))
+				require.Zero(t, repeat(test.repair))
+			}
+		})
+	}
+}
+
+func TestWarningAboutNodeThatIsLeftOutReturnsWithItsCause(t *testing.T) {
+	for _, severity := range []form.Severity{form.Suspicious, form.Mistake} {
+		s := newScript()
+		now := s.epoch
+		repeat := func(skipped ...form.Skipped) string {
+			for range 60 {
+				now = now.Add(time.Minute)
+				s.core.checkSkipped(skipped, now, new(actions))
+			}
+			return s.logged()
+		}
+		for range 3 {
+			require.Equal(t, "WARN node is left out of the cluster (a@h)", repeat(form.Skipped{Node: "a@h", Severity: severity}))
+			require.Empty(t, repeat())
+		}
+	}
+}
+
+// The rules of package form decide when their warnings repeat, so the engine must log each decision, and only once.
+func TestEachWarningOfFormingIsLogged(t *testing.T) {
+	for _, kind := range []string{KindApart, KindDoubled, KindDisturbed, KindUnstable} {
+		var out bytes.Buffer
+		log := newDecisionLog(slog.New(slog.NewTextHandler(&out, nil)))
+		c := newCore("self@h", nil)
+		now := time.Now()
+		for range 3 {
+			c.recordForming(events.Decision{Time: now, Kind: kind, Node: "a@h", Peer: "b@h"})
+			for range 2 {
+				now = now.Add(stopTime)
+				c.checkFailures(now, new(actions))
+			}
+		}
+		decisions, entries := c.drain()
+		for _, d := range decisions {
+			entries = append(entries, entryOf(d))
+		}
+		for _, entry := range entries {
+			log.write(t.Context(), entry)
+		}
+		require.Equal(t, 3, strings.Count(out.String(), "level=WARN"), kind)
+	}
+}
 
 func TestNewSourceWarnsAtOnceUnlessRestartExplainsError(t *testing.T) {
 	noSuchName, noEPMD := &net.DNSError{IsNotFound: true}, &epmd.Error{Reason: epmd.ReasonNoServer}

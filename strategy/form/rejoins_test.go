@@ -57,3 +57,17 @@ func TestRestartsCauseNoWarningAboutRejoins(t *testing.T) {
 	s.repeatFor(5*time.Minute, func() { s.reboot("n3") })
 	require.Empty(t, s.warnings())
 }
+
+func TestWarningAboutRejoinsEndsAndReturns(t *testing.T) {
+	s := &scenario{world: newWorld(), t: t}
+	s.start("t", "n1..n4")
+	leave := func() { s.do("leave", "n4") }
+	s.repeatFor(time.Minute, leave)
+	require.Len(t, s.warnings(), 1)
+	s.wait(2 * time.Minute)
+	s.repeatFor(time.Minute, leave)
+	s.wait(10 * time.Minute)
+	require.Empty(t, s.warnings(), "the cause has returned within ten minutes, and has ended again")
+	s.repeatFor(time.Minute, leave)
+	require.Len(t, s.warnings(), 1)
+}
