@@ -210,12 +210,43 @@ func (l *simulation) tick(t *rapid.T) {
 		}
 	}
 	l.checkQuotas(t)
+	require.NoError(t, l.core.checkTargets())
+	for name, target := range l.core.targets {
+		require.Equal(t, l.dialing[name], target.dialing, name)
+		require.Equal(t, l.disconnecting[name], target.disconnecting, name)
+	}
 	if !o.wake.IsZero() {
 		require.True(t, o.wake.After(l.now), "the next tick is due immediately, which would be a busy loop")
 	}
 	for _, s := range l.core.status(l.now) {
 		require.NotEmpty(t, fmt.Sprint(s, l.core.explain(s.Node, l.now)))
 	}
+}
+
+// checkTargets returns an error if an invariant in the comment of target doesn't hold.
+func (c *core) checkTargets() error {
+	hosts := map[string]int{}
+	for name, t := range c.targets {
+		if t.up {
+			hosts[hostOf(name)]++
+		}
+		isOrphan := func(w Want) bool { return c.sources[w.Source] == nil }
+		meshLast := func(a, b Want) int { return falseFirst(a.Source == meshName, b.Source == meshName) }
+		switch {
+		case t.up && (t.attempts > 0 || t.lastErr != nil):
+			return fmt.Errorf("%s is up, but has failed dials", name)
+		case slices.ContainsFunc(t.wants, isOrphan), !slices.IsSortedFunc(t.wants, meshLast):
+			return fmt.Errorf("%s has the wants %v", name, t.wants)
+		case t.configured() && !t.unwantedSince.IsZero():
+			return fmt.Errorf("%s is both listed and unwanted", name)
+		case t.alias.own != "" && len(t.wants) > 0:
+			return fmt.Errorf("%s has both an alias and wants", name)
+		}
+	}
+	if !maps.Equal(hosts, c.hosts) {
+		return fmt.Errorf("the connected nodes are counted as %v instead of %v", c.hosts, hosts)
+	}
+	return nil
 }
 
 // checkQuotas checks that no dial quota is exceeded, and that a due dial is postponed only if all of the node's quotas
