@@ -64,7 +64,9 @@ func TestPeriodicNodeStatisticsAreDecoded(t *testing.T) {
 func TestMissingConnectionsAreReportedAfterGracePeriod(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		alone := func(c *node.Config) { c.MeshInterval = -1 }
-		from, a, b := nodetest.Start(t, alone), nodetest.Start(t, alone), nodetest.Start(t, alone)
+		from := nodetest.Start(t, alone)
+		a := nodetest.Start(t, alone, func(c *node.Config) { c.Name = "a@127.0.0.1" }) // a gap is sorted by name
+		b := nodetest.Start(t, alone, func(c *node.Config) { c.Name = "b@127.0.0.1" })
 		hidden := nodetest.Start(t, alone, func(c *node.Config) { c.Hidden = true })
 		for _, n := range []*node.Node{a, b, hidden} {
 			require.NoError(t, from.Connect(t.Context(), n.Name()))
