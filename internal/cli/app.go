@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -32,8 +33,9 @@ type App struct {
 	Settings       Settings        // the program's own settings
 	IsChild        bool            // an Elixir supervisor runs the program and reads its log
 
-	command *cobra.Command // the running command, set once its flags are parsed
-	warned  sync.Map       // the warnings that warnOnce has printed
+	command      *cobra.Command         // the running command, set once its flags are parsed
+	warned       sync.Map               // the warnings that warnOnce has printed
+	cookieSource atomic.Pointer[string] // the flag, variable or file from which the cookie was first loaded
 }
 
 // Settings gives access to a program's own settings; see config.Own. The zero value means that the program has none.

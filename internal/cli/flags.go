@@ -249,6 +249,14 @@ func isServiceVariable(name, value string) bool {
 // Variable returns the name of the variable that set f, or "".
 func Variable(f *pflag.Flag) string { return strings.Join(f.Annotations[fromEnv], "") }
 
+// sourceOf returns the name of the variable that set a flag of the running command, or else the flag itself.
+func (a *App) sourceOf(name string) string {
+	if !a.hasFlag(name) {
+		return "--" + name
+	}
+	return cmp.Or(Variable(a.command.Flags().Lookup(name)), "--"+name)
+}
+
 // HasEnv reports whether f can be set with an environment variable.
 func HasEnv(f *pflag.Flag) bool {
 	return f.Name != "help" && f.Annotations[NoEnv] == nil

@@ -56,7 +56,7 @@ func (a *App) remedy(err error, general string) string {
 	case a.IsChild: // the parent configures the child, so flags don't apply
 		return general
 	case errors.Is(err, handshake.ErrCookie):
-		return cookieAdvice
+		return a.CookieRemedy()
 	case onlyPeerUsesTLS(err) && a.hasFlag("tls-optfile"):
 		return "the other node uses TLS: pass its ssl_dist_optfile with --tls-optfile"
 	case peerMayLackTLS(err) && a.hasFlag("tls-optfile"):
