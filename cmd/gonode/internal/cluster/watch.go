@@ -44,11 +44,11 @@ func Watch(a *cli.App) *cobra.Command {
 waits for nodes that aren't running yet, and exits if a node refuses the connection. It shows only its own
 connections: to see when two nodes lose each other, use gonode members -w NODE.
 
-Without NODE, watch the local node started with gonode run. The command waits for that node to start, for ten
+Without NODE, watch the local Go node. The command waits for that node to start, for ten
 seconds or as long as --for, and keeps running if it restarts. For --until, a member is then down if it
 isn't back within 15 seconds.
 
-With --until, exit as soon as the condition is met. The exit code is 6 if it isn't met within --for.`,
+With --until, exit as soon as the condition is met. The exit code is 6 if it isn't met within --for.` + LocalHelp,
 		Example: `  gonode watch
   gonode watch a@127.0.0.1
   gonode watch a@db1.example.org b@db2.example.org --for 1m -o ndjson

@@ -60,8 +60,8 @@ func Ping(a *cli.App) *cobra.Command {
 		Short: "Check that a node is reachable",
 		Long: "Connect to a node and ping it, as net_adm:ping/1 does. On failure, the exit code is 3 if the node is\n" +
 			"unreachable, 4 if it refuses the connection, and 5 on a timeout. To find the cause, use gonode doctor.\n\n" +
-			"Without NODE, ping the local node started with gonode run.\n\n" +
-			"With -c, ping several times and print the minimum, median, 99th percentile and maximum at the end.",
+			"Without NODE, ping the local Go node.\n\n" +
+			"With -c, ping several times and print the minimum, median, 99th percentile and maximum at the end." + cluster.LocalHelp,
 		Example: "  gonode ping a@127.0.0.1\n  gonode ping\n  gonode ping a@db1.example.org -c 1000 --interval 1ms",
 		Args:    cli.Takes("NODE", 0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
