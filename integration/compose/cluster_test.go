@@ -159,6 +159,9 @@ func leave(t *testing.T, s *stack) {
 			s.docker(t, "start", s.container(t, m))
 			watcher.receives(t, down(m, "connection_closed"), up(m))
 			s.awaitMesh(t)
+			if m.isGo() {
+				s.awaitLocalNode(t, s.container(t, m))
+			}
 		})
 	}
 }

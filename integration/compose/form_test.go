@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestFormConnectsPlainErlangNodesInContainers runs deploy/form/compose.yaml, and also checks that a restarted node rejoins.
+// TestFormConnectsPlainErlangNodesInContainers runs deploy/form/compose.yaml, and also restarts both kinds of nodes.
 func TestFormConnectsPlainErlangNodesInContainers(t *testing.T) {
 	s := newStack(t, "gonode-erlang:27", "gonode")
 	t.Parallel()
@@ -33,4 +33,7 @@ func TestFormConnectsPlainErlangNodesInContainers(t *testing.T) {
 	s.docker(t, "kill", shops[0])
 	s.docker(t, "start", shops[0])
 	eventually(t, "the restarted node has joined", formed)
+
+	s.docker(t, "restart", former)
+	s.awaitLocalNode(t, former)
 }

@@ -138,6 +138,15 @@ func (s *stack) docker(t *testing.T, args ...string) string {
 	return out
 }
 
+// awaitLocalNode waits until gonode members finds the Go node in a container, without being given its name.
+func (s *stack) awaitLocalNode(t *testing.T, container string) {
+	t.Helper()
+	eventually(t, "gonode members finds the local node", func() bool {
+		_, err := s.run("docker", "exec", container, "/gonode", "members")
+		return err == nil
+	})
+}
+
 // eventually waits until ok returns true.
 func eventually(t *testing.T, description string, ok func() bool) {
 	t.Helper()

@@ -65,7 +65,7 @@ var notRun = map[string]string{
 	"apt install ":                     "needs root; integration/release installs the package",
 	"install ":                         "needs root; integration/release installs the package",
 	"systemctl ":                       "needs systemd as in integration/release",
-	"GONODE_COOKIE=$(openssl ":         "starts docker-compose.yml, as integration/compose does",
+	"export GONODE_COOKIE=$(openssl ":  "belongs to a Compose command; integration/compose runs both",
 	"integration/otp.sh ":              "downloads Erlang",
 }
 
