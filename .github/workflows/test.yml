@@ -94,7 +94,7 @@ jobs:
   test-all:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 330 # about twice what it takes on two cores; GitHub allows 360
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
