@@ -91,8 +91,8 @@ func queryRegistry(context.Context) ([]string, error)
 func registeredNodes() ([]string, error)
 `
 
-// quotingPages lists the pages whose Go code is quoted from an example. TestGettingStartedQuotesExample,
-// TestStepsInTestingDocWork, TestErgoDocSnippetsMatchExample and TestErlangDocWorks cover them.
+// quotingPages lists the pages whose Go code is quoted from an example, or is run. TestGettingStartedQuotesExample,
+// TestStepsInTestingDocWork, TestErlangPeerLoadsUsersModule, TestErgoDocSnippetsMatchExample and TestErlangDocWorks cover them.
 var quotingPages = []string{"docs/getting-started.md", "docs/testing.md", "docs/ergo.md", "docs/erlang.md"}
 
 func TestGettingStartedQuotesExample(t *testing.T) {

@@ -101,24 +101,6 @@ func TestErlangPeerSupportsAllMethods(t *testing.T) {
 	exercisePeer(t, n, peer)
 }
 
-func TestIdleErlangPeerOutlastsShortTickTime(t *testing.T) {
-	t.Parallel()
-	const tickTime = 2 * time.Second
-	n, peer := Erlang(t, func(cfg *node.Config) { cfg.TickTime = tickTime })
-	var release string
-	require.NoError(t, n.RPC(t.Context(), peer.Name(), "erlang", "system_info", &release, gen.Atom("otp_release")))
-	if release < "25" {
-		t.Skip("needs net_tickintensity, which OTP 25 has added")
-	}
-	idle, cancel := context.WithTimeout(t.Context(), 2*tickTime)
-	defer cancel()
-	for event := range n.Events().Subscribe(idle).All() {
-		if down, ok := event.(events.NodeDown); ok {
-			t.Fatalf("%s was disconnected: %s", down.Node, down.Reason)
-		}
-	}
-}
-
 func TestErlangPeersCannotConnectToEachOther(t *testing.T) {
 	t.Parallel()
 	n, first := Erlang(t)

@@ -1,0 +1,71 @@
+package docs
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gonode/events"
+	"gonode/integration/beam"
+	"gonode/integration/harness"
+	"gonode/integration/manual"
+	"gonode/integration/needs"
+	"gonode/node"
+	"gonode/node/nodetest"
+)
+
+// TestErlangPeerLoadsUsersModule runs the example of nodetest.Erlang in docs/testing.md, next to a module that is compiled
+// into the directory that rebar3 would use.
+func TestErlangPeerLoadsUsersModule(t *testing.T) {
+	needs.Docs(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		blocks := manual.Blocks(harness.ReadFile(t, "docs/testing.md"), "go")
+		require.Len(t, blocks, 2, "TestStepsInTestingDocWork checks the first block")
+		dir := t.TempDir()
+		for name, text := range map[string]string{
+			"cart.erl":     "-module(cart).\n-export([total/1]).\ntotal(Prices) -> lists:sum(Prices).\n",
+			"cart_test.go": "package cart\n\nimport (\n\"testing\"\n\"gonode/node/nodetest\"\n)\n\n" + blocks[1],
+		} {
+			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+		}
+		ebin := filepath.Join(dir, "_build/default/lib/shop/ebin")
+		require.NoError(t, os.MkdirAll(ebin, 0o700))
+
+		n := harness.Newcomer{C: c}
+		p := n.Run(fmt.Sprintf("erlc -o %s %s/cart.erl && go test -vet=off -count=1 -v %[2]s/cart_test.go", ebin, dir))
+		succeeds(&n, p)
+		require.Contains(t, p.Stdout.String(), "--- PASS: TestCart")
+	})
+}
+
+// The documentation of nodetest.Erlang allows a short TickTime from OTP 25 on.
+func TestIdleErlangPeerOutlastsShortTickTime(t *testing.T) {
+	needs.Long(t)
+	const tickTime = 2 * time.Second
+	for _, release := range needs.Erlang(t) {
+		if release < "25" {
+			continue
+		}
+		t.Run("otp"+release, func(t *testing.T) {
+			lab, err := beam.Open()
+			require.NoError(t, err)
+			programs, err := lab.Programs(release)
+			require.NoError(t, err)
+			t.Setenv("PATH", programs+":"+os.Getenv("PATH"))
+
+			n, peer := nodetest.Erlang(t, func(cfg *node.Config) { cfg.TickTime = tickTime })
+			idle, cancel := context.WithTimeout(t.Context(), 2*tickTime)
+			defer cancel()
+			for event := range n.Events().Subscribe(idle).All() {
+				if down, ok := event.(events.NodeDown); ok {
+					t.Fatalf("%s was disconnected: %s", peer.Name(), down.Reason)
+				}
+			}
+		})
+	}
+}
