@@ -12,10 +12,8 @@ import (
 )
 
 // TestDistantFigures logs the simulated figures in integration/bench/README.md, and the ages of probes in the package comment.
+// That takes minutes, so without GONODE_TEST=cost, each scenario runs once, with at most 24 nodes.
 func TestDistantFigures(t *testing.T) {
-	if !testenv.Listed("cost") {
-		t.Skip("it takes minutes, so it needs GONODE_TEST=cost")
-	}
 	tests := []struct {
 		name  string
 		size  int
@@ -31,6 +29,10 @@ func TestDistantFigures(t *testing.T) {
 		{"grow_at_400ms", 12, 2000, func(s *scenario) { s.grow(400 * time.Millisecond) }},
 	}
 	for _, test := range tests {
+		if !testenv.Listed("cost") {
+			test.size = min(test.size, 24)
+			test.seeds = 1
+		}
 		t.Run(fmt.Sprintf("%s,nodes=%d", test.name, test.size), func(t *testing.T) {
 			forSeeds(t, test.seeds, func(t *testing.T, s *scenario) {
 				s.names = expand([]string{fmt.Sprint("n1..n", test.size)})

@@ -26,11 +26,11 @@ type fakeLink struct {
 	sets   chan strategy.Set
 	done   chan error
 	log    *logged
+	pauses chan func() // the next heartbeat runs this first, which blocks the strategy as a pause of its machine would
 
-	mu    sync.Mutex
-	sent  []sent
-	err   error         // returned by send
-	pause time.Duration // how long the next call of refresh blocks the strategy
+	mu   sync.Mutex
+	sent []sent
+	err  error // returned by send
 }
 
 type sent struct {
@@ -56,20 +56,11 @@ func (l *logged) count(text string) int {
 }
 
 func (a *fakeLink) refresh() {
-	a.mu.Lock()
-	pause := a.pause
-	a.pause = 0
-	a.mu.Unlock()
-	time.Sleep(pause)
-}
-
-// pauseFor stops the strategy at its next heartbeat, as a pause of its machine would, and waits until it runs again.
-func (a *fakeLink) pauseFor(d time.Duration) {
-	a.mu.Lock()
-	a.pause = d
-	a.mu.Unlock()
-	time.Sleep(DefaultInterval + d)
-	synctest.Wait()
+	select {
+	case pause := <-a.pauses:
+		pause()
+	default:
+	}
 }
 
 func (a *fakeLink) inspect(*Packet) {}
@@ -86,11 +77,12 @@ func (a *fakeLink) send(packet []byte) error {
 // that is never read.
 func startRun(t *testing.T, s *Strategy, receive bool) *fakeLink {
 	a := &fakeLink{
-		t:     t,
-		heard: make(chan Packet),
-		sets:  make(chan strategy.Set, 1000),
-		done:  make(chan error, 1),
-		log:   &logged{},
+		t:      t,
+		heard:  make(chan Packet),
+		sets:   make(chan strategy.Set, 1000),
+		done:   make(chan error, 1),
+		log:    &logged{},
+		pauses: make(chan func(), 1),
 	}
 	s.Logger = slog.New(slog.NewTextHandler(a.log, nil))
 	ctx, cancel := context.WithCancelCause(t.Context())
@@ -345,7 +337,9 @@ func TestPauseIsNotTakenForSilence(t *testing.T) {
 		a.deliver(Heartbeat, "b@h")
 		require.Equal(t, "b@h", a.next())
 		for range 3 {
-			a.pauseFor(time.Minute)
+			a.pauses <- func() { time.Sleep(time.Minute) }
+			time.Sleep(DefaultInterval + time.Minute)
+			synctest.Wait()
 			require.Equal(t, "nothing", a.next())
 			a.deliver(Heartbeat, "b@h")
 		}
@@ -364,7 +358,9 @@ func TestSilentNodeExpiresAlthoughPausesRecur(t *testing.T) {
 		a.deliver(Heartbeat, "b@h")
 		require.Equal(t, "b@h", a.next())
 		for range 5 {
-			a.pauseFor(time.Minute)
+			a.pauses <- func() { time.Sleep(time.Minute) }
+			time.Sleep(DefaultInterval + time.Minute)
+			synctest.Wait()
 		}
 		require.Equal(t, "", a.next())
 		require.EqualError(t, a.stop(), "enough")
