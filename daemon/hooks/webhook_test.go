@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -69,6 +70,21 @@ func TestWebhookPostsSignedEvent(t *testing.T) {
 	var ev struct{ Event, Node, Self string }
 	require.NoError(t, json.Unmarshal([]byte(body), &ev))
 	require.Equal(t, "nodeup a@h go@h", ev.Event+" "+ev.Node+" "+ev.Self)
+}
+
+func TestWebhookNamesProxyThatRefuses(t *testing.T) {
+	proxy := httptest.NewServer(&receiver{codes: []int{http.StatusForbidden}})
+	defer proxy.Close()
+	for address, want := range map[string]string{
+		"https://hook.test": "the HTTP proxy returned 403 Forbidden",
+		"http://hook.test":  "the webhook or the HTTP proxy returned 403 Forbidden",
+	} {
+		r := runHooks(t, t.Context(), Hook{URL: address, Retries: -1})
+		r.hooks[0].client.Transport.(*http.Transport).Proxy = func(*http.Request) (*url.URL, error) { return url.Parse(proxy.URL) }
+		r.hub.Publish(events.NodeUp{Node: "a@h"})
+		require.EqualValues(t, 1, r.finish(t)[0].Failed)
+		require.Contains(t, r.log.String(), `"`+want)
+	}
 }
 
 // The expected signature comes from openssl dgst -sha256 -hmac.

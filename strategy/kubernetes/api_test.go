@@ -2,6 +2,8 @@ package kubernetes
 
 import (
 	"encoding/json"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -88,4 +90,20 @@ func TestCredentialPluginDoesNotGetCookie(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, string(env), "OURS=kept\n")
 	require.NotContains(t, string(env), "xyzzy")
+}
+
+func TestRefusalByProxyIsNotAMissingRole(t *testing.T) {
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
+	defer proxy.Close()
+	config := filepath.Join(t.TempDir(), "config")
+	require.NoError(t, os.WriteFile(config, []byte(`{apiVersion: v1, kind: Config, current-context: a,
+		clusters: [{name: a, cluster: {server: "https://api.test", proxy-url: "`+proxy.URL+`"}}],
+		contexts: [{name: a, context: {cluster: a, namespace: shop}}]}`), 0o600))
+	results, err := (&Strategy{Kubeconfig: config}).Access(t.Context())
+	require.NoError(t, err)
+	require.Len(t, results, 2)
+	for _, result := range results {
+		require.ErrorContains(t, result.Err, "the HTTP proxy returned 403 Forbidden")
+		require.NotContains(t, result.Err.Error(), "Role")
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"log"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -289,6 +290,23 @@ func TestHTTPWorksWithWrappedDefaultTransport(t *testing.T) {
 	http.DefaultTransport = struct{ http.RoundTripper }{original}
 	server := serve(t, respondWith("a@h"))
 	require.Equal(t, "a@h", strategytest.Run(t, fastPolling(server.URL)).Text())
+}
+
+func TestHTTPNamesProxyThatRefuses(t *testing.T) {
+	proxy, err := url.Parse(serve(t, failWith(http.StatusForbidden)).URL)
+	require.NoError(t, err)
+	proxy.User = url.UserPassword("me", "secret")
+	original := http.DefaultTransport
+	t.Cleanup(func() { http.DefaultTransport = original })
+	http.DefaultTransport = &http.Transport{Proxy: http.ProxyURL(proxy)}
+	for list, want := range map[string]string{
+		"https://list.test": "the HTTP proxy returned 403 Forbidden",
+		"http://list.test":  "403 Forbidden from the server or the HTTP proxy",
+	} {
+		err := strategytest.Run(t, &HTTP{URL: list}).Next().Partial
+		require.ErrorContains(t, err, want)
+		require.NotContains(t, err.Error(), "secret")
+	}
 }
 
 func TestHTTPPingsSilentConnections(t *testing.T) {
