@@ -47,7 +47,7 @@ func (d *Doctor) hostname(ctx context.Context) Finding {
 	switch {
 	case err != nil || fallback:
 		return Finding{Level: LevelWarn, Check: check, Cause: causeDNS, Err: err,
-			Text: fmt.Sprintf("the host name %s (%s) has no address", name, kind),
+			Text: fmt.Sprintf("the host name %s (%s) doesn't resolve", name, kind),
 			Fix:  "add it to /etc/hosts or DNS, or use IP addresses in node names"}
 	case d.isSelfRemote() && !slices.ContainsFunc(addresses, notLoopback):
 		return Finding{Level: LevelWarn, Check: check, Cause: causeHostLoopback,

@@ -44,6 +44,17 @@ func StartTCP(t testing.TB, records ...string) *Server {
 	return start(t, tcp, records)
 }
 
+// StartUDP is like Start, but listens only on UDP, at the given address. It is for servers in resolv.conf, which need port 53.
+func StartUDP(t testing.TB, address string, records ...string) *Server {
+	t.Helper()
+	udp, err := net.ListenPacket("udp", address)
+	require.NoError(t, err)
+	s := &Server{addr: address}
+	s.Set(t, records...)
+	s.serve(t, &dns.Server{PacketConn: udp, Handler: s.answer(false)})
+	return s
+}
+
 // start starts a server on a TCP listener.
 func start(t testing.TB, tcp net.Listener, records []string) *Server {
 	t.Helper()
