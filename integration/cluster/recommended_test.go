@@ -15,6 +15,7 @@ import (
 
 	"gonode/integration/beam"
 	"gonode/integration/harness"
+	"gonode/integration/manual"
 	"gonode/integration/needs"
 	"gonode/internal/format/eventjson"
 	"gonode/internal/inspect/health"
@@ -56,6 +57,37 @@ func TestRecommendedSetUpsPageOnlyForCrash(t *testing.T) {
 					require.Equal(t, []string{crash}, p.pages(t))
 				}
 			})
+		}
+	})
+}
+
+// TestSecondTopologyWatchesExcludedNode follows the recipe in docs/forming.md. Of two excluded nodes, legacy connects by itself,
+// and batch never connects. Only the loss of legacy's connection may page.
+func TestSecondTopologyWatchesExcludedNode(t *testing.T) {
+	needs.Long(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		_, section, _ := strings.Cut(harness.ReadFile(t, "docs/forming.md"), "\n### Excluded nodes\n")
+		local := strings.NewReplacer("dns, query: shop.internal", "local-epmd", "10.1.2.7", "127.0.0.1")
+		s := &setUp{Cluster: c}
+		flags := "-f " + s.write("gonode.yaml", local.Replace(manual.Blocks(section, "yaml")[0]))
+
+		c.Beam("batch")
+		shop, legacy := c.Beam("shop"), c.Beam("legacy")
+		harness.Eval(t, legacy, "ok", "true = net_kernel:connect_node('%s'), global:sync()", shop.Name())
+		for _, p := range []*harness.Program{s.startPager("go1", flags), s.startPager("go2", flags)} {
+			awaitOutput(p, "up +batch@", "up +shop@", "up +legacy@", "lacks form")
+		}
+		harness.Eval(t, legacy, "true", "disconnect_node('%s')", shop.Name())
+
+		// batch has been disconnected for longer, so a false page would be due no later than the true one.
+		for _, p := range s.pagers {
+			var gaps []eventjson.Event
+			harness.Eventually(t, "a gap is paged", func() bool {
+				gaps = slices.DeleteFunc(p.events(t, eventjson.Problem), func(e eventjson.Event) bool { return e.Problem != health.KindGap })
+				return len(gaps) > 0
+			})
+			require.Len(t, gaps, 1)
+			require.Regexp(t, "(legacy and shop|shop and legacy) aren't connected", gaps[0].Text)
 		}
 	})
 }
