@@ -18,22 +18,10 @@ import (
 // NewServer returns a factory for the process through which Erlang, Elixir and Go processes subscribe to the
 // events of hub. By default, every node runs one; see node.Config.EventNames.
 //
-// The server gives each subscriber these guarantees:
+// The section "Guarantees" in docs/events.md states what subscribers can rely on. The special cases follow.
 //
-//   - Events arrive in the order in which hub has published them. For each node, nodeup and nodedown alternate, unless the
-//     subscriber requests another replay.
-//   - A slow subscriber doesn't delay the others. It may miss events, but it still receives the latest state of each node.
-//   - The reply to its call arrives after all earlier events, including a replay. With the replay option, the result of a
-//     members request therefore lists exactly the nodes that the events have reported as up.
-//   - No event arrives after the reply to its unsubscribe call.
-//   - The subscription survives a lost connection for 15 minutes, but doesn't reconnect the nodes. After a reconnect, the
-//     subscriber receives the events that bring its view up to date. If another node has restarted or reconnected meanwhile,
-//     these include a nodedown and a nodeup for it. Nodes that came and went are left out, and so is the disconnection of the
-//     subscriber's own node.
-//
-// A subscription ends after a longer disconnection, when the subscriber exits, when this node restarts, or when the
-// subscriber's node restarts its distribution. The subscriptions of visitors, and of nodes without monitors, such as C and Java
-// nodes, end with the connection.
+// A subscription ends when the subscriber exits, or when either node restarts its distribution. The subscriptions
+// of visitors, and of nodes without monitors, such as C and Java nodes, end with the connection.
 //
 // The server starts one process, the relay, on each Erlang node that has subscribers. The relay makes sure that no event is
 // lost or repeated. It exits when the last of these subscriptions ends, when this node has restarted, or after 20 minutes
