@@ -20,8 +20,9 @@ import (
 //
 // The section "Guarantees" in docs/events.md states what subscribers can rely on. The special cases follow.
 //
-// A subscription ends when the subscriber exits, or when either node restarts its distribution. The subscriptions
-// of visitors, and of nodes without monitors, such as C and Java nodes, end with the connection.
+// A subscription ends when the subscriber exits, when this node restarts, or when the subscriber's node restarts its
+// distribution. The subscriptions of visitors, and of nodes without monitors, such as C and Java nodes, end with the
+// connection.
 //
 // The server starts one process, the relay, on each Erlang node that has subscribers. The relay makes sure that no event is
 // lost or repeated. It exits when the last of these subscriptions ends, when this node has restarted, or after 20 minutes
