@@ -2,6 +2,7 @@ package main
 
 import (
 	"crypto/sha256"
+	"debug/buildinfo"
 	"fmt"
 	"os"
 	"os/exec"
@@ -140,6 +141,20 @@ func (s *site) testDebian(t *testing.T) {
 	m.sh(t, "test -s /etc/gonode/gonode.yaml; ! test -e /usr/bin/gonode")
 	m.sh(t, "/usr/bin/dpkg -P gonode")
 	require.Equal(t, before, m.files(t, "gonode"), "purging leaves no file")
+}
+
+// testCopyright checks that the Debian package has the license of every module that its program contains.
+func (s *site) testCopyright(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	s.shell(t, s.files, "dpkg-deb -x gonode_0.1.0_linux_amd64.deb '"+root+"'")
+	copyright := s.shell(t, root, "cat usr/share/doc/gonode/copyright")
+	program, err := buildinfo.ReadFile(filepath.Join(root, "usr/bin/gonode"))
+	require.NoError(t, err)
+	require.NotEmpty(t, program.Deps)
+	for _, module := range program.Deps {
+		require.True(t, strings.Contains(copyright, "\n==== "+module.Path+" "), "the license of %s is missing", module.Path)
+	}
 }
 
 // testLintian checks the package against Debian policy. Three findings are suppressed: Go programs are linked statically,
