@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gonode/etf"
 	"gonode/events"
 	"gonode/integration/beam"
 	"gonode/integration/harness"
@@ -41,6 +42,34 @@ func TestErlangPeerLoadsUsersModule(t *testing.T) {
 		succeeds(&n, p)
 		require.Contains(t, p.Stdout.String(), "--- PASS: TestCart")
 	})
+}
+
+// Very frequent ticks would stretch the peer's net_ticktime, because each of them is a little late.
+func TestErlangPeerAdaptsTicksToItsOwnTickTime(t *testing.T) {
+	releases := needs.Erlang(t)
+	lab, err := beam.Open()
+	require.NoError(t, err)
+	programs, err := lab.Programs(releases[len(releases)-1])
+	require.NoError(t, err)
+	t.Setenv("PATH", programs+":"+os.Getenv("PATH"))
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.WriteFile("sys.config", []byte("[{kernel, [{net_ticktime, 12}]}].\n"), 0o600))
+
+	for flags, want := range map[string]int{
+		"":                         1000,
+		"-kernel net_ticktime 120": 1000,
+		"-kernel net_ticktime '6'": 100,
+		"-config sys":              200,
+	} {
+		t.Run(flags, func(t *testing.T) {
+			t.Setenv("ERL_FLAGS", flags)
+			n, peer := nodetest.Erlang(t, func(cfg *node.Config) { cfg.TickTime = 4 * time.Second })
+			var intensity int
+			require.NoError(t, n.RPC(t.Context(), peer.Name(), "application", "get_env", &intensity,
+				etf.Atom("kernel"), etf.Atom("net_tickintensity"), 0))
+			require.Equal(t, want, intensity)
+		})
+	}
 }
 
 // The documentation of nodetest.Erlang allows a short TickTime from OTP 25 on.
