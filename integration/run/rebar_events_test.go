@@ -75,5 +75,11 @@ func buildSubscriberRelease(c *harness.Cluster) string {
 	absent := t.TempDir()
 	p.run(fmt.Sprintf("for tool in go elixir mix; do ln -s /bin/false '%s'/$tool; done", absent))
 	p.run(fmt.Sprintf("PATH='%s':$PATH rebar3 as prod compile", absent))
+
+	// The ERL_LIBS of docs/testing.md must find the dependency, which rebar3 leaves in a subdirectory.
+	libs := regexp.MustCompile(`"ERL_LIBS", "(.*)"`).FindStringSubmatch(harness.ReadFile(t, "docs/testing.md"))
+	require.NotNil(t, libs)
+	p.run("rebar3 compile && ERL_LIBS=" + libs[1] + ` erl -noinput -eval '
+		ok = application:load(shop), ok = application:start(gonode), gonode_events:module_info(), halt().'`)
 	return buildRebarRelease(p)
 }
