@@ -84,7 +84,7 @@ func checkDashboard(t *testing.T, s *stack) {
 	require.Contains(t, string(body), "beam@beam25.gonode.test")
 }
 
-// checkResources checks the size of the image, and that the node doesn't run as root. It logs the memory usage of an idle
+// checkResources checks the image, and that the node doesn't run as root. It logs the memory usage of an idle
 // node, but enforces a limit on it only if the -limits flag is set.
 func checkResources(t *testing.T, s *stack) {
 	const maxImage, maxMemory = 15 << 20, 34 << 20 // bytes
@@ -92,9 +92,12 @@ func checkResources(t *testing.T, s *stack) {
 		require.Equal(t, "65532:65532", s.docker(t, "image", "inspect", "--format", "{{.Config.User}}", image))
 	}
 	require.Equal(
-		t, "1", s.docker(t, "image", "inspect", "--format", "{{len .RootFS.Layers}}", "gonode"),
-		"the image has only the command",
+		t, "2", s.docker(t, "image", "inspect", "--format", "{{len .RootFS.Layers}}", "gonode"),
+		"the image has only the command and its licenses",
 	)
+	container := s.docker(t, "create", "gonode")
+	defer s.docker(t, "rm", container)
+	require.Contains(t, s.docker(t, "cp", container+":/licenses.txt", "-"), "==== github.com/spf13/pflag ")
 	size := compressedSize(t, "gonode")
 	require.LessOrEqual(t, size, maxImage, "bytes of the compressed image")
 

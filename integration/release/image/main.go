@@ -113,7 +113,7 @@ func (b build) write(file, program string) error {
 	return os.WriteFile(file, packed.Bytes(), 0o644)
 }
 
-// parse reads a Dockerfile that only copies one program, and returns the path of the program in the image.
+// parse reads a Dockerfile whose last COPY is that of the program, and returns the path of the program in the image.
 func parse(dockerfile string) (config, string, error) {
 	c, path := config{ExposedPorts: map[string]struct{}{}, Labels: map[string]string{}}, ""
 	for line := range strings.Lines(dockerfile) {
