@@ -33,7 +33,8 @@ func (f *OutputFlags) Add(fs *pflag.FlagSet) {
 const OutputHelp = `Output formats (-o):
   table    text or a table; the default
   wide     the same with more details
-  json     a single JSON object on one line; lists are in its "items" field
+  json     a JSON object on one line; lists are in its "items" field. Commands that keep running,
+           such as gonode top, print one object for each sample or event
   ndjson   one JSON object for each item of a list
   yaml     the same data as YAML
   erl      the same data as Erlang terms, for file:consult/1
