@@ -52,7 +52,9 @@ func TestEveryWorkloadRunsWithEveryPeer(t *testing.T) {
 	var out strings.Builder
 	require.NoError(t, bench(t.Context(), o, &out, io.Discard))
 	require.Contains(t, out.String(), "| peak memory (less is better) |")
-	require.Len(t, regexp.MustCompile(`\| [\d.]+ \(.*\) \| [01]\.\d\d \|\n`).FindAllString(out.String(), -1), len(targets))
+	_, ratios, _ := strings.Cut(out.String(), "| compared with | ratio |\n")
+	ratios, _, _ = strings.Cut(ratios, "\n\n")
+	require.Len(t, regexp.MustCompile(`(?m)\| [\d.]+ \(.*\) \|$`).FindAllString(ratios, -1), len(comparisons))
 	for _, way := range ways {
 		if strings.Contains(way.peer, "also") {
 			continue

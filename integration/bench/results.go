@@ -107,19 +107,16 @@ var ways = []struct{ peer, name string }{
 	{"grpc", "gRPC, Go to Go"},
 }
 
-// targets lists the throughput that services should reach in raiseWorkloads, as a multiple of another node's. In each
+// comparisons lists the services whose throughput in raiseWorkloads is printed as a multiple of another node's. In each
 // comparison, either both nodes use delay_send or neither does.
-var targets = []struct {
-	row, way, base string
-	least          float64
-}{
-	{"64 callers, 1 map", "service:go", "service:cdelay", 1.1},
-	{"64 callers, 1 map", "service:goplain", "service:c", 1.0},
-	{"64 callers, 50 maps", "service:go", "service:cdelay", 1.6},
-	{"64 callers, 1 map", "service:gotls", "service:beamtls", 0.8},
-	{"64 callers, 50 maps", "service:gotls", "service:beamtls", 1.2},
-	{"1 caller, 1 map", "inline:go", "service:beamdelay", 1.05},
-	{"1 caller, 50 maps", "inline:go", "service:cdelay", 1.0},
+var comparisons = []struct{ row, way, base string }{
+	{"64 callers, 1 map", "service:go", "service:cdelay"},
+	{"64 callers, 1 map", "service:goplain", "service:c"},
+	{"64 callers, 50 maps", "service:go", "service:cdelay"},
+	{"64 callers, 1 map", "service:gotls", "service:beamtls"},
+	{"64 callers, 50 maps", "service:gotls", "service:beamtls"},
+	{"1 caller, 1 map", "inline:go", "service:beamdelay"},
+	{"1 caller, 50 maps", "inline:go", "service:cdelay"},
 }
 
 // figure is a single measured value.
@@ -315,22 +312,21 @@ func (t *table) printByPeer(out io.Writer) {
 	fmt.Fprintln(out)
 }
 
-// printTargets writes a Markdown table of the targets for which both sides were measured.
-func (t *table) printTargets(out io.Writer) {
+// printComparisons writes a Markdown table of the comparisons for which both sides were measured.
+func (t *table) printComparisons(out io.Writer) {
 	names := map[string]string{}
 	for _, way := range ways {
 		names[way.peer] = way.name
 	}
 	var rows string
-	for _, target := range targets {
-		own, base := t.all[cell{target.row, target.way}], t.all[cell{target.row, target.base}]
+	for _, c := range comparisons {
+		own, base := t.all[cell{c.row, c.way}], t.all[cell{c.row, c.base}]
 		if own != nil && base != nil {
-			rows += fmt.Sprintf("| %s | %s | %s | %s | %.2f |\n",
-				target.row, names[target.way], names[target.base], ratio(own, base), target.least)
+			rows += fmt.Sprintf("| %s | %s | %s | %s |\n", c.row, names[c.way], names[c.base], ratio(own, base))
 		}
 	}
 	if rows != "" {
-		printHead(out, "workload", []string{"way", "compared with", "ratio", "target"})
+		printHead(out, "workload", []string{"way", "compared with", "ratio"})
 		fmt.Fprintln(out, rows)
 	}
 }
