@@ -33,21 +33,18 @@ func ServerFault(err error) (cause, remedy string) {
 	return cause, remedy
 }
 
-// RetryForIPv4 looks up only the IPv4 address of host, if failure means that a lookup of host has timed out. It returns "" for
+// RetryForIPv4 looks up only the IPv4 addresses of host, if failure means that a lookup of host has timed out. It returns nil for
 // other failures, and if it finds no address within the timeout.
 //
 // Some DNS servers never respond to AAAA queries, which package net waits for, and which Erlang doesn't send by default. An
 // earlier retry would be wrong: if the response is only slow, the IPv4 address may lead to another machine.
-func RetryForIPv4(ctx context.Context, host string, failure error, timeout time.Duration) string {
+func RetryForIPv4(ctx context.Context, host string, failure error, timeout time.Duration) []net.IP {
 	lookup, ok := errors.AsType[*net.DNSError](failure)
 	if !ok || !lookup.IsTimeout || lookup.Name != host {
-		return ""
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	ips, err := net.DefaultResolver.LookupIP(ctx, "ip4", host)
-	if err != nil {
-		return ""
-	}
-	return ips[0].String()
+	ips, _ := net.DefaultResolver.LookupIP(ctx, "ip4", host) // on failure, the caller reports the first error
+	return ips
 }
