@@ -121,7 +121,7 @@ func TestCommandsAndLogTellDNSFaultsFromFirewall(t *testing.T) {
 		},
 		"refuses": {
 			inject: func(h *dnsHost) { h.server.Handle(refuseQueries) },
-			cause:  "DNS server works", doctor: "DNS lookup failed", never: "firewall|no address|timed out",
+			cause:  "DNS server works", doctor: "(?s)DNS lookup failed.*/etc/hosts", never: "firewall|no address|timed out",
 		},
 		"unknown name": {
 			inject: func(h *dnsHost) { h.server.Set(h.t) },

@@ -22,7 +22,7 @@ func ServerFault(err error) (cause, remedy string) {
 	}
 	cause = "the DNS lookup failed"
 	// Some servers fail for unknown names, if they can't forward the query.
-	remedy = "check that the DNS server works and is reachable, and check the spelling of the host name"
+	remedy = "check that the DNS server works and is reachable; otherwise, check the spelling of the host name, or add it to /etc/hosts"
 	if lookup.IsTimeout {
 		cause = "the DNS lookup timed out"
 		remedy = "check that every DNS server is reachable, and responds to both A and AAAA queries"
