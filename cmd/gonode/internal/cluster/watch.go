@@ -158,7 +158,7 @@ func (f *watchFlags) watchNamed(ctx context.Context, a *cli.App, targets []strin
 			return err
 		}
 	}
-	cfg, err := f.Config(a, time.Minute)
+	cfg, err := f.Config(a, 10*time.Second) // a longer timeout would delay the fallback to the last known address if DNS is down
 	if err != nil {
 		return err
 	}
