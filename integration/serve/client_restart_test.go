@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"ergo.services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
+	"gonode/dist/handshake"
 	"gonode/integration/harness"
 	"gonode/node"
 	"gonode/pg"
@@ -105,6 +107,17 @@ func startStock(c *harness.Cluster, name string, methods node.Methods) *node.Nod
 	return n
 }
 
+// rejoin connects a restarted node to the script. The script's node may still be dialing the stopped instance. It can then
+// refuse the new one in favor of that attempt, which fails. As with an Erlang node, only the next attempt succeeds.
+func rejoin(t *testing.T, n *node.Node) {
+	t.Helper()
+	err := n.Connect(t.Context(), "shop@127.0.0.1")
+	if errors.Is(err, handshake.ErrNok) {
+		err = n.Connect(t.Context(), "shop@127.0.0.1")
+	}
+	require.NoError(t, err)
+}
+
 // The test restarts two instances alternately, 20 times in all. Meanwhile, 20 callers find them through a list of
 // servers, and another 20 through a process group.
 func TestClientLosesNoCallsDuringRollingRestarts(t *testing.T) {
@@ -131,7 +144,7 @@ calls = [&Listed.take/1, &Grouped.take/1]`,
 			r.awaitMore(t, script)
 			harness.Shutdown(t, nodes[i])
 			nodes[i] = startStock(c, names[i], methods)
-			require.NoError(t, nodes[i].Connect(t.Context(), "shop@127.0.0.1"))
+			rejoin(t, nodes[i])
 		}
 		stop()
 		r.requireEachOnce(t, script)
