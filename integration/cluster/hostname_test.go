@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -32,6 +33,47 @@ func TestOwnHostNameNeedNotResolve(t *testing.T) {
 		require.Contains(t, log, "this machine's name doesn't resolve")
 		require.Regexp(t, `node started.*address=(\[::\]|0\.0\.0\.0):`, log, "the node listens on all interfaces")
 		require.Regexp(t, `other@another-host can't be resolved.*\nhint: .*set --listen to :0`, log)
+	})
+}
+
+// With "domain lan" in resolv.conf, erl -name shop becomes shop@desk.lan, a name that the DNS server doesn't have. The Go
+// subscriber is the one with which the command prints events.
+func TestFormsClusterOnMachineWithLocalDomain(t *testing.T) {
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		h := newDNSHost(t, c.Release)
+		h.write("resolv.conf", "nameserver "+dnsHostServer+"\ndomain lan")
+		h.write("hosts", "127.0.0.1 localhost\n127.0.1.1 desk")
+		onDesk := func(command string) *harness.Program {
+			return h.cluster.Shell(fmt.Sprintf(`exec ip netns exec %s unshare --uts sh -ec '
+				hostname desk
+				mount --bind "%[2]s/resolv.conf" /etc/resolv.conf
+				mount --bind "%[2]s/hosts" /etc/hosts
+				exec env GODEBUG=netdns=go %s 2>&1'`, h.name(1), h.dir, command))
+		}
+		eval := func(want, expression string) {
+			harness.Eventually(t, expression+" is "+want, func() bool {
+				p := onDesk(`gonode eval shop@desk.lan --timeout 1m "` + expression + `"`)
+				p.Exits(0)
+				return strings.TrimSpace(p.Stdout.String()) == want
+			})
+		}
+		const erl = `erl -noinput -setcookie $GONODE_COOKIE -eval "erlang:display(node())" `
+		onDesk(erl + "-name shop -pa " + c.CompileErlangLibrary("testdata/caller.erl")).Prints(`shop@desk\.lan`)
+		web := onDesk(erl + "-name web")
+		web.Prints(`web@desk\.lan`)
+		eval("ok", "caller:start(#{basename => gonode, connected => true})")
+
+		g := onDesk("gonode run --strategy local-epmd --form")
+		for range 2 {
+			g.Prints(`\bup +(shop|web)@desk\.lan`)
+		}
+		eval("['web@desk.lan']", "nodes()")
+		eval("{1,[]}", "caller:outcome()")
+
+		web.Stop(syscall.SIGTERM)
+		g.Prints(`\bdown +web@desk\.lan`)
+		eval("{1,[{nodedown,'web@desk.lan'}]}", "caller:outcome()")
+		require.Regexp(t, `this machine's name doesn't resolve.*host=desk\.lan`, g.Stdout.String())
 	})
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -57,5 +59,35 @@ func TestDialReachesOwnNameWithoutDNS(t *testing.T) {
 		conn, err := r.Dial(t.Context(), "Office-:"+strconv.Itoa(ln.Addr().(*net.TCPAddr).Port))
 		require.NoError(t, err)
 		conn.Close()
+	}
+}
+
+func TestLongNameFallsBackOnlyIfDNSDoesNotHaveIt(t *testing.T) {
+	serverFails := func(context.Context, string) ([]string, error) { return nil, &net.DNSError{IsTemporary: true} }
+	timesOut := func(context.Context, string) ([]string, error) { return nil, &net.DNSError{IsTimeout: true} }
+	for _, tt := range []struct {
+		name, resolvConf, host string
+		dns                    func(context.Context, string) ([]string, error)
+		fallback               bool
+	}{
+		{"own name", "nameserver 192.0.2.1\ndomain lan\n", "desk.lan", noSuchHost, true},
+		{"other case and spacing", "domain\tFritz.Box # from DHCP\r\n", "DESK.fritz.box", noSuchHost, true},
+		{"last domain", "domain home\ndomain lan", "desk.lan", noSuchHost, true},
+		{"overridden domain", "domain lan\ndomain home", "desk.lan", noSuchHost, false},
+		{"search list", "search lan", "desk.lan", noSuchHost, false},
+		{"comment", "# domain lan\ndomain", "desk.lan", noSuchHost, false},
+		{"no domain", "", "desk.", noSuchHost, false},
+		{"other host", "domain lan", "attic.lan", noSuchHost, false},
+		{"localhost", "domain lan", "localhost.lan", noSuchHost, false},
+		{"failing server", "domain lan", "desk.lan", serverFails, false},
+		{"silent server", "domain lan", "desk.lan", timesOut, false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			r := Resolver{machine: "desk", resolvConf: filepath.Join(t.TempDir(), "resolv.conf"), dns: tt.dns}
+			require.NoError(t, os.WriteFile(r.resolvConf, []byte(tt.resolvConf), 0o644))
+			_, fallback, err := r.Lookup(t.Context(), tt.host)
+			require.Equal(t, tt.fallback, fallback)
+			require.Equal(t, tt.fallback, err == nil)
+		})
 	}
 }
