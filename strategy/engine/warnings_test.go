@@ -232,3 +232,26 @@ func TestMisbehavingStrategyIsLogged(t *testing.T) {
 		require.Contains(t, log.String(), "strategy stuck hangs")
 	})
 }
+
+// The strategy sends a result before each panic, so its failures never last long enough for a warning.
+func TestPanicOfStrategyIsLoggedOnceForEachPlace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		runs := 0
+		buggy := strategy.Func(func(_ context.Context, out chan<- strategy.Set) error {
+			out <- strategy.Set{}
+			if runs++; runs%2 == 0 {
+				panic(runs)
+			}
+			panic("odd")
+		})
+		newWorld().run(t, Config{Logger: slog.New(slog.NewTextHandler(&log, nil)), Sources: []strategy.Source{{Name: "buggy", Strategy: buggy}}})
+		time.Sleep(time.Hour)
+		synctest.Wait()
+		require.Greater(t, runs, 100)
+		require.Equal(t, 2, strings.Count(log.String(), "level=ERROR"), log.String())
+		for _, value := range []string{"odd", "2"} {
+			require.Regexp(t, `level=ERROR msg="panic in strategy buggy" panic=`+value+` .*stack=.*warnings_test\.go:\d+`, log.String())
+		}
+	})
+}
