@@ -130,6 +130,7 @@ func TestDoctorExplainsUnreachableNodes(t *testing.T) {
 			{"the host has no address", "a@host..invalid", 3, "dns", ""},
 			{"no epmd runs", fmt.Sprintf("--epmd-port %d a@127.0.0.1", closed), 3, "no_epmd", ""},
 			{"epmd listens on another address", "--name me@127.0.0.1 a@127.0.0.3", 3, "epmd_loopback", "127.0.0.3"},
+			{"systemd may have chosen that address", "--name me@127.0.0.1 a@127.0.0.3", 3, "epmd_loopback", "ListenStream in epmd.socket"},
 			{"a firewall blocks epmd", fmt.Sprintf("--epmd-port %d a@127.0.0.1", blocked), 5, "epmd_filtered", ""},
 			{"the name is misspelt", "ab@127.0.0.1", 3, "not_registered", "did you mean a@127.0.0.1?"},
 			{"nothing listens on the node's port", "closed@127.0.0.1", 3, "port_closed", ""},
