@@ -76,6 +76,10 @@ func flagError(cmd *cobra.Command, err error) error {
 		if e.GetFlag().Name == "name" && IsHostless(e.GetValue()) {
 			return WithHint(err, "%s", NameAdvice(e.GetValue()))
 		}
+		isOption := strings.Contains(e.GetValue(), "=") && cmd.Flags().ShorthandLookup("O") != nil
+		if e.GetFlag().Shorthand == "o" && isOption {
+			return WithHint(err, "for a strategy option, use -O with a capital letter")
+		}
 		return err
 	}
 	usage := &UsageError{Err: err}
