@@ -22,17 +22,17 @@ func TestNodeInOtherDirectoryIsOnlyChosenByName(t *testing.T) {
 		{"b@h", here, there, "there/b"},
 		{"a@h", nil, there, "there/a"},
 	} {
-		path, err := chooseSocket(tt.name, tt.running, tt.others)
+		d, err := chooseDaemon(tt.name, tt.running, tt.others)
 		require.NoError(t, err)
-		require.Equal(t, tt.want, path)
+		require.Equal(t, tt.want, d.address)
 	}
 
-	_, err := chooseSocket("", nil, map[string]string{"b@h": "there/b"})
+	_, err := chooseDaemon("", nil, map[string]string{"b@h": "there/b"})
 	require.Equal(t, cli.ExitUsage, cli.ExitCode(err))
 	require.False(t, isPermanent(err), "wait and watch must keep waiting for a node that is starting")
 	require.Contains(t, reported(err), "a different XDG_RUNTIME_DIR: b@h\nhint: choose one with --name")
 
-	_, err = chooseSocket("c@h", nil, there)
+	_, err = chooseDaemon("c@h", nil, there)
 	require.Equal(t, cli.ExitUnreachable, cli.ExitCode(err))
 	require.Contains(t, reported(err), "hint: running: a@h, b@h")
 }
