@@ -5,6 +5,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -48,7 +49,7 @@ func TestLiteralsInPackageCommentsFindNode(t *testing.T) {
 			return s
 		},
 		"gossip": func(t *testing.T, _ int) strategy.Strategy {
-			s := &gossip.Strategy{Self: name, Secret: "somepassword"}
+			s := &gossip.Strategy{Self: name, Secret: "somepassword", Logger: slog.Default()}
 			s.Port, s.MulticastInterfaces = freeport.Get(), []string{"127.0.0.1"}
 			announceNode(t, peer, &gossip.Strategy{
 				Self: peer, Secret: s.Secret, Port: s.Port, MulticastInterfaces: s.MulticastInterfaces, Interval: time.Second,
