@@ -65,26 +65,42 @@ func (a Asker) run(ctx context.Context, q Request, limit time.Duration, result a
 		variables["Version"] = q.Version
 	case Probe:
 		program.Name = "probe.erl"
+		variables["ID"] = q.id
+		variables["IsGuest"] = q.relay != ""
 		variables["Timeouts"] = checkTimeouts()
 		variables["To"] = to
 	case Connect:
 		program.Name = "connect.erl"
+		variables["Guests"] = q.guests
 		variables["To"] = to
 	case Identify, Visit:
 		program.Name = "identify.erl"
 		variables["To"] = to
 		variables["MayConnect"] = q.Kind == Visit
 	}
-	return program.Run(ctx, a.on(q.From), variables, result)
+	return program.Run(ctx, a.callFor(q), variables, result)
 }
 
 // reach checks whether q.From can reach the port of the node in q.To.
 func (a Asker) reach(ctx context.Context, q Request) (Answer, error) {
-	failure, err := evaluate.Reach(ctx, a.on(q.From), q.To[0], checkTime)
+	failure, err := evaluate.Reach(ctx, a.callFor(q), q.To[0], checkTime)
 	if err != nil || failure.Reason != "" {
 		return Answer{Reason: failure.Reason}, err
 	}
 	return Answer{Reached: q.To}, nil
+}
+
+// callFor returns an evaluate.Call that runs on q.From, through q.relay if there is one. A member waits only patientTime for a
+// guest to connect, so a guest that needs longer than that must fail its probe.
+func (a Asker) callFor(q Request) evaluate.Call {
+	if q.relay == "" {
+		return a.on(q.From)
+	}
+	return func(ctx context.Context, module, function string, result any, args ...any) error {
+		call := etf.Tuple{gen.Atom(module), gen.Atom(function), etf.List(args)}
+		variables := map[string]any{"Peer": gen.Atom(q.From), "Call": call, "Limit": patientTime.Milliseconds()}
+		return evaluate.Program{Files: programs, Name: "relay.erl"}.Run(ctx, a.on(q.relay), variables, result)
+	}
 }
 
 // on returns an evaluate.Call that runs on the given node.

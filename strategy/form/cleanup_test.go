@@ -52,7 +52,7 @@ func TestRulesRemoveNodeOnceItsJoinExpires(t *testing.T) {
 	now := time.Now()
 	rules := New(func() float64 { return 0 })
 	var orders Orders
-	rules.connect(&orders, rules.get("a"), []*node{rules.get("job")})
+	rules.connect(&orders, rules.get("a"), []*node{rules.get("job")}, nil)
 	rules.Update([]Member{{Name: "a"}}, now)
 	rules.Done(orders.Requests[0], Answer{Reached: []string{"job"}}, nil, now)
 	rules.Tick(rules.Tick(now).Wake)

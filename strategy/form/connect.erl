@@ -1,6 +1,9 @@
 %% Connects this node to other nodes.
 %%
 %% Input:   To - the nodes
+%% Input:   Guests - those among them that this node can't dial, and that are about to dial it,
+%%          each as a list of two binaries: its name, and that of a member that is connected to it
+%% Input:   Limit - the timeout for a call to such a member, in milliseconds
 %% Uses:    each.erl - NewDeadline, CallForEach
 %% Result:  A form.Answer.
 %% Cost:    One connection for each node. It also holds a lock of global until shortly after the
@@ -41,10 +44,32 @@ LockTime = case application:get_env(kernel, dist_auto_connect) of
     _ -> 100
 end,
 
+Relays = [{binary_to_atom(Guest), binary_to_atom(Relay)} || [Guest, Relay] <- Guests],
+
+HasLeft = fun(Guest, Relay) ->
+    lists:member(Relay, nodes())
+        andalso not lists:member(Guest, erpc:call(Relay, erlang, nodes, [], Limit))
+end,
+IsLate = fun({Guest, Relay}) -> not (lists:member(Guest, nodes()) orelse HasLeft(Guest, Relay)) end,
+
+%% The lock is held until each guest has connected or left. Otherwise, global would dial a guest
+%% that is late, fail, and make all nodes disconnect it.
+AwaitGuests = fun AwaitGuests() ->
+    case lists:any(IsLate, Relays) andalso erlang:monotonic_time(millisecond) < Deadline of
+        true ->
+            timer:sleep(20),
+            AwaitGuests();
+        false ->
+            ok
+    end
+end,
+
 Join = fun() ->
     IsLocked = global:set_lock(Lock, [node()], 3),
+    Attempts = Connect(To -- [Guest || {Guest, _} <- Relays], 10),
+    AwaitGuests(),
     %% The result is taken before the wait, during which a node that has connected may stop.
-    Result = Answer([Node || {Node, _} <- Connect(To, 10)]),
+    Result = Answer([Node || {Node, _} <- Attempts]),
     case IsLocked of
         true ->
             timer:sleep(LockTime),

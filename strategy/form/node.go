@@ -112,6 +112,9 @@ type nodePair struct{ a, b *node }
 
 func (p nodePair) involves(n *node) bool { return p.a == n || p.b == n }
 
+// dialers returns the nodes that have probed n successfully.
+func (n *node) dialers() bitset.Set { return n.connectable.Without(n.reaches) }
+
 // isInUse reports whether a connection or a request still refers to n.
 func (n *node) isInUse() bool { return !n.seenBy.Empty() || !n.busy.Empty() || !n.joining.Empty() }
 
@@ -134,9 +137,12 @@ func (n *node) isMember() bool {
 	return n.view.ConnectAll && !n.view.Stopping
 }
 
+// isLenient reports whether n is known to have prevent_overlapping_partitions off.
+func (n *node) isLenient() bool { return n.hasView && !n.view.Strict }
+
 // isOutsideMesh reports whether Erlang's global module leaves n out when it connects all nodes to each other.
 func (n *node) isOutsideMesh() bool {
-	if n.notErlang || n.Hidden {
+	if n.Hidden || n.notErlang && !n.isGuest() { // new nodes are connected to such a guest if they can dial it; see ignoredGuests
 		return true
 	}
 	return n.hasView && !n.view.ConnectAll

@@ -107,6 +107,10 @@ func (rules *Rules) whyNotJoined(smaller, larger *group, now time.Time) (string,
 func (f *failedPair) whyWaiting() string {
 	a, b := f.byName()
 	for _, n := range []*node{a, b} {
+		if n.isGuest() {
+			return fmt.Sprintf("waiting for %s to become reachable or time out; no strategy lists it, "+
+				"so if it is a shell, close it, or start it with -hidden", n.Name)
+		}
 		if n.Up.IsZero() {
 			return fmt.Sprintf("waiting for %s to become reachable or time out", n.Name)
 		}

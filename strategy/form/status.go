@@ -93,7 +93,7 @@ func (rules *Rules) Apart(name string) []Pair {
 func (rules *Rules) pairs(match func(*failedPair) bool) []Pair {
 	var all []Pair
 	for _, f := range rules.failed {
-		if f.reason != "" && match(f) {
+		if f.reason != "" && (f.reported || f.guestDeadline.IsZero()) && match(f) { // see awaitsGuest
 			a, b := f.byName()
 			all = append(all, Pair{a.Name, b.Name, f.reason})
 		}
