@@ -46,12 +46,12 @@ func (r *run) checkDelivery(ctx context.Context, c *conn) error {
 
 // sendProbe sends r.probe on a separate connection.
 func (r *run) sendProbe(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, probeTime)
+	sending, cancel := context.WithTimeout(ctx, probeTime)
 	defer cancel()
-	c, err := r.connect(ctx, func(*pgconn.Notification) {})
+	c, err := r.connect(sending, func(*pgconn.Notification) {})
 	if err != nil {
 		return err
 	}
-	defer c.close()
-	return c.notify(ctx, probeChannel, r.probe)
+	defer r.close(ctx, c)
+	return c.notify(sending, probeChannel, r.probe)
 }
