@@ -21,6 +21,10 @@ func (n *Node) listen(context.Context) (err error) {
 		return nil
 	}
 	n.listener, err = n.cfg.listen()
+	if n.cfg.Resolve == nil && syserr.Is(err, syscall.EADDRINUSE) { // peers are dialed on this node's port
+		return advice.Add(err, "stop the program that is using the port (possibly an older instance of this one), or choose another port "+
+			"and list the other nodes with their addresses, as in the file strategy: without epmd, they are expected on this node's port")
+	}
 	return err
 }
 

@@ -14,6 +14,7 @@ import (
 	"gonode/dist/handshake"
 	"gonode/epmd"
 	"gonode/internal/testkit/freeport"
+	"gonode/internal/util/syserr"
 )
 
 // pausingConn is a connection that calls pause before each write except the first.
@@ -74,4 +75,21 @@ func TestListenUsesFirstFreePortInRange(t *testing.T) {
 	require.GreaterOrEqual(t, n.Creation(), uint32(4))
 	_, err = Start(t.Context(), Config{Name: "b@127.0.0.1", Cookie: "c", EPMD: epmd.None, Listen: fmt.Sprintf("127.0.0.1:%d", port)})
 	require.ErrorContains(t, err, "no free port")
+}
+
+// Another port is no remedy by itself if the node then dials its peers on that port.
+func TestBusyPortWithoutEPMDLeadsToListWithAddresses(t *testing.T) {
+	t.Parallel()
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer taken.Close()
+	cfg := Config{Name: "a@127.0.0.1", Cookie: "c", EPMD: epmd.None, Listen: taken.Addr().String()}
+	_, err = Start(t.Context(), cfg)
+	require.ErrorContains(t, err, "list the other nodes with their addresses")
+	require.True(t, syserr.Is(err, syscall.EADDRINUSE), "%v", err)
+
+	cfg.Resolve = ResolveEPMD(epmd.Client{Port: freeport.Get()})
+	_, err = Start(t.Context(), cfg)
+	require.ErrorContains(t, err, "no free port")
+	require.NotContains(t, err.Error(), "addresses", "the ports of the peers don't depend on this node's")
 }
