@@ -6,13 +6,16 @@ package syserr
 
 import (
 	"errors"
+	"net"
 	"runtime"
 	"slices"
+	"strings"
 	"syscall"
 )
 
 // Is reports whether err matches one of the targets, like errors.Is. A target such as syscall.ECONNREFUSED also matches
-// the errors that Windows returns in the same situation.
+// the errors that Windows returns in the same situation. syscall.EMFILE also matches a DNS lookup that has failed for that
+// reason, although a *net.DNSError keeps only the text of its cause.
 func Is(err error, targets ...error) bool { return is(runtime.GOOS, err, targets) }
 
 func is(goos string, err error, targets []error) bool {
@@ -20,6 +23,9 @@ func is(goos string, err error, targets []error) bool {
 	return slices.ContainsFunc(targets, func(target error) bool {
 		if errors.Is(err, target) {
 			return true
+		}
+		if lookup, ok := errors.AsType[*net.DNSError](err); ok && target == syscall.EMFILE {
+			return strings.HasSuffix(lookup.Err, target.Error())
 		}
 		code, isCode := target.(syscall.Errno)
 		return goos == "windows" && isCode && slices.ContainsFunc(windowsCodes[code], matches)
