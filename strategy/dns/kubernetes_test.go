@@ -140,3 +140,27 @@ func TestServiceNamesAlsoResolveOutsideKubernetes(t *testing.T) {
 	require.ErrorContains(t, find("tasks.shop", inside).Partial, "no such host",
 		"in a pod, a service without endpoints must not lead to a public name")
 }
+
+// A headless Service without ports has addresses, but no SRV records.
+func TestErrorSaysThatServiceNeedsPort(t *testing.T) {
+	server := dnstest.Start(t, "app.ns.svc.k8s.test. 30 IN A 10.1.0.1", "app. 30 IN A 10.1.0.1")
+	preset := func(k Kubernetes) *Strategy {
+		k.root = t.TempDir() // outside a pod
+		s, err := k.SRV()
+		require.NoError(t, err)
+		return s
+	}
+	for _, s := range []*Strategy{
+		preset(Kubernetes{Service: "app", Namespace: "ns", ClusterDomain: "k8s.test"}),
+		preset(Kubernetes{Service: "app"}),
+		{Queries: []Query{{Name: "app.ns.svc.k8s.test.", Type: TypeSRV}}},
+	} {
+		s.Server = server.Addr()
+		err := strategytest.Run(t, s).Next().Partial
+		require.ErrorContains(t, err, "no SRV records: a Kubernetes Service needs a port")
+		require.NotContains(t, err.Error(), "type option")
+	}
+
+	err := run(t, server, Query{Name: "app.ns.svc.k8s.test.", Type: TypeAAAA}).Next().Partial
+	require.ErrorContains(t, err, "no AAAA records: check the type option", "addresses don't depend on ports")
+}
