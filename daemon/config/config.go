@@ -62,7 +62,7 @@ func Merge(more []strategy.Kind, layers ...*Layer) (*Config, error) {
 			}
 		}
 	}
-	r.mapping(option{parts: c.options(), unused: []string{ownSection}}, "", "", values)
+	r.mapping(option{parts: c.options(), unused: []string{ownSection}, more: more}, "", "", values)
 	r.check(c.own, Error{Key: ownSection})
 	c.readTopologies(r, more, r.topologies)
 	c.settings = r.settings

@@ -34,6 +34,8 @@ type option struct {
 
 	unused []string // keys that are accepted but ignored, because they are meant for other programs
 
+	more []strategy.Kind // at the top level: the strategies that are not built in, for hints
+
 	secret  bool // the value is hidden in settings and errors
 	private bool // a shell command, which is left out of errors; a string value may hold a YAML list of commands
 	path    bool // a path, resolved against the configuration file's directory

@@ -11,6 +11,7 @@ import (
 
 	"gonode/internal/util/input"
 	"gonode/internal/util/lazy"
+	"gonode/internal/util/nearest"
 	"gonode/node"
 	"gonode/strategy"
 	"gonode/strategy/dns"
@@ -324,6 +325,15 @@ func FindOption(more []strategy.Kind, name, text string) (string, error) {
 		return "", err
 	}
 	return options[i].Name, nil
+}
+
+// isTopologyKey reports whether name is a key of every topology, or an option of any strategy.
+func isTopologyKey(more []strategy.Kind, name string) bool {
+	isStrategy := nearest.Typo(name, []string{"strategy", "strategies"}) != "" // skycluster has this key at the top
+	isCommon := slices.Contains([]string{"form", "form_exclude", "cluster"}, name)
+	return isStrategy || isCommon || slices.ContainsFunc(Strategies(more), func(kind string) bool {
+		return runCallback(func() error { _, err := FindOption(more, kind, name); return err }) == nil
+	})
 }
 
 // IsSecret reports whether the value of a strategy's option must be redacted. text is the canonical name or
