@@ -27,7 +27,7 @@ func TestRebar3ReleaseGetsEventsThroughTheReplacementOfItsGoNode(t *testing.T) {
 		shop.name = "shop@127.0.0.1"
 		start := func(name string) *beam.Node { return c.Beam(name, func(o *beam.Options) { o.Cookie = "shop_cookie" }) }
 		form := func(address string) *harness.Program {
-			return c.Gonode("run --name gonode-form@" + address + " --cookie shop_cookie --form --strategy epmd " +
+			return c.Gonode("run --name gonode@" + address + " --cookie shop_cookie --form --strategy epmd " +
 				"--hosts shop@127.0.0.1,web@127.0.0.1,jobs@127.0.0.1,cache@127.0.0.1")
 		}
 
@@ -48,7 +48,7 @@ func TestRebar3ReleaseGetsEventsThroughTheReplacementOfItsGoNode(t *testing.T) {
 
 		require.Equal(t, []string{"nodeup web", "nodeup jobs", "nodedown jobs", "nodeup cache", "nodedown web"},
 			regexp.MustCompile(`node(up|down) \w+`).FindAllString(shop.Stdout.String(), -1))
-		shop.eval(`{["cache@127.0.0.1"], ["gonode-form@127.0.0.2"]} =
+		shop.eval(`{["cache@127.0.0.1"], ["gonode@127.0.0.2"]} =
 			{[atom_to_list(N) || N <- gonode_events:members()], [atom_to_list(N) || N <- gonode_events:sources()]}`)
 	})
 }
