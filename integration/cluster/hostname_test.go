@@ -54,7 +54,8 @@ func TestFormsClusterOnMachineWithLocalDomain(t *testing.T) {
 			harness.Eventually(t, expression+" is "+want, func() bool {
 				p := onDesk(`gonode eval shop@desk.lan --timeout 1m "` + expression + `"`)
 				p.Exits(0)
-				return strings.TrimSpace(p.Stdout.String()) == want
+				lines := strings.Split(strings.TrimSpace(p.Stdout.String()), "\n")
+				return lines[len(lines)-1] == want // on a busy machine, the command first says that it is waiting
 			})
 		}
 		const erl = `erl -noinput -setcookie $GONODE_COOKIE -eval "erlang:display(node())" `
