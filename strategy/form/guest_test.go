@@ -73,14 +73,20 @@ func (v *visits) startNodes(count int) []string {
 	return names
 }
 
-// join requires that new nodes become part of the cluster, and that all Erlang nodes are then connected to each other.
+// mayStayApart reports whether the stated limits leave it to a guest to connect: it is a Go node, or lenient behind a firewall.
+func (v *visits) mayStayApart(name string) bool {
+	n := v.nodes[name]
+	return n.notErlang || n.lenient && n.inbound == "drop"
+}
+
+// join requires that new nodes become part of the cluster, and that all nodes are then connected to each other.
 func (v *visits) join(names []string) {
 	v.names = append(v.names, names...)
 	v.wait(usualBound)
 	all := slices.Concat(v.names, v.guests)
 	for i, a := range all {
 		for _, b := range all[:i] {
-			if !v.nodes[a].notErlang && !v.nodes[b].notErlang {
+			if !v.mayStayApart(a) && !v.mayStayApart(b) {
 				require.True(v.t, v.nodes[a].isUp(v.nodes[b]), "%s and %s aren't connected: %s", a, b, v.groups())
 			}
 		}
