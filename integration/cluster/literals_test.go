@@ -71,8 +71,8 @@ func TestLiteralsInPackageCommentsFindNode(t *testing.T) {
 			needs.Postgres(t)
 			url := newDatabase(t).url()
 			t.Setenv("DATABASE_URL", url)
-			announceNode(t, peer, &postgres.Strategy{URL: url, Interval: time.Second})
-			return &postgres.Strategy{URL: os.Getenv("DATABASE_URL")}
+			announceNode(t, peer, &postgres.Strategy{URL: url, Channel: "cluster", Interval: time.Second})
+			return &postgres.Strategy{URL: os.Getenv("DATABASE_URL"), Channel: "cluster"}
 		},
 	} {
 		t.Run(row, func(t *testing.T) {
@@ -99,7 +99,7 @@ func TestLiteralsInPackageCommentsAreTested(t *testing.T) {
 
 // announceNode runs s on behalf of the named node until the test ends. It doesn't connect to the nodes that s finds.
 func announceNode(t *testing.T, name string, s strategy.Strategy) {
-	local := strategy.Local{Name: name, Cookie: func() (string, error) { return harness.Cookie, nil }}
+	local := strategy.Local{Name: name}
 	sets := make(chan strategy.Set)
 	var tasks sync.WaitGroup
 	t.Cleanup(tasks.Wait)

@@ -1,7 +1,7 @@
 package postgres
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -78,16 +78,47 @@ func TestOnlyKnownOrExplicitParametersReachServer(t *testing.T) {
 
 func TestParametersAcceptMappingOrList(t *testing.T) {
 	for _, written := range []string{`{a: shop, b: 2}`, `"{a: shop, b: 2}"`, `[a=shop, b=2]`} {
-		_, s, err := load("{strategy: postgres, parameters: " + written + "}")
+		_, s, err := load("{strategy: postgres, channel_name: c, parameters: " + written + "}")
 		require.NoError(t, err)
 		require.Equal(t, []string{"a=shop", "b=2"}, s.Parameters)
+	}
+}
+
+func TestCAImpliesVerification(t *testing.T) {
+	ca := certtest.New(t).File
+	for name, c := range map[string]struct {
+		s               Strategy
+		variable, value string
+		verifies        bool
+	}{
+		"field":            {s: Strategy{SSLRootCert: ca}, verifies: true},
+		"URL":              {s: Strategy{URL: "ecto://h/d?sslrootcert=" + ca}, verifies: true},
+		"parameter":        {s: Strategy{Parameters: []string{"sslrootcert=" + ca}}, verifies: true},
+		"variable":         {variable: "PGSSLROOTCERT", value: ca, verifies: true},
+		"empty CA":         {s: Strategy{URL: "ecto://h/d?sslrootcert="}},
+		"mode in field":    {s: Strategy{SSLRootCert: ca, SSLMode: "prefer"}},
+		"mode in URL":      {s: Strategy{SSLRootCert: ca, URL: "ecto://h/d?ssl=false"}},
+		"mode in variable": {s: Strategy{SSLRootCert: ca}, variable: "PGSSLMODE", value: "prefer"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if c.variable != "" {
+				t.Setenv(c.variable, c.value)
+			}
+			cfg, err := c.s.config()
+			require.NoError(t, err)
+			require.Equal(t, c.verifies, verifiesServer(cfg.TLSConfig))
+			if c.verifies {
+				require.False(t, cfg.TLSConfig.InsecureSkipVerify, "the host name is checked too")
+				require.Empty(t, cfg.Fallbacks, "there is no attempt without TLS")
+			}
+		})
 	}
 }
 
 func TestWarnsAboutUnusedCA(t *testing.T) {
 	ca := certtest.New(t).File
 	for ssl, warns := range map[string]bool{"false": true, "allow": true, "prefer": true, "require": false, "verify-ca": false, "true": false} {
-		c, _, err := load(fmt.Sprintf("{strategy: postgres, ssl: %s, ssl_ca_file: %s}", ssl, ca))
+		c, _, err := load(fmt.Sprintf("{strategy: postgres, channel_name: c, ssl: %s, ssl_ca_file: %s}", ssl, ca))
 		require.NoError(t, err)
 		if warns {
 			require.Regexp(t, `^\[gonode.yaml:2:\d+: topologies.db.ssl_ca_file has no effect.*set ssl to true\]$`, fmt.Sprint(c.Warnings))
@@ -95,7 +126,7 @@ func TestWarnsAboutUnusedCA(t *testing.T) {
 			require.Empty(t, c.Warnings, ssl)
 		}
 	}
-	require.Len(t, (&Strategy{URL: "postgres://h/d?sslrootcert=" + ca}).Warnings(), 1)
+	require.Len(t, (&Strategy{URL: "postgres://h/d?sslmode=prefer&sslrootcert=" + ca}).Warnings(), 1)
 	require.Empty(t, new(Strategy).Warnings())
 	simulate(t, visible, func(w *world) { require.Contains(t, w.log.String(), "SSLRootCert: has no effect") },
 		func(s *Strategy) { s.SSLRootCert = ca })
@@ -107,8 +138,8 @@ func TestCheck(t *testing.T) {
 		want string
 	}{
 		{Strategy{URL: "host=h password=sesame"}, "URL: want a URL"},
-		{Strategy{URL: "${DATABASE_URL}"}, `-O "TOPOLOGY.url=$DATABASE_URL"`},
-		{Strategy{URL: "$DATABASE_URL"}, `-O "TOPOLOGY.url=$DATABASE_URL"`},
+		{Strategy{URL: "${DATABASE_URL}"}, `GONODE_OPTION="TOPOLOGY.url=$DATABASE_URL"`},
+		{Strategy{URL: "$DATABASE_URL"}, `GONODE_OPTION="TOPOLOGY.url=$DATABASE_URL"`},
 		{Strategy{URL: "postgres://u:1/open?sesame@h/d"}, "URL: is ambiguous"},
 		{Strategy{URL: "postgres://u:1/sesame@h/d"}, "URL: is ambiguous"},
 		{Strategy{URL: "postgres://u:1?sesame@h/d"}, "URL: is ambiguous"},
@@ -122,6 +153,7 @@ func TestCheck(t *testing.T) {
 		{Strategy{Channel: "sesame\x00"}, "NUL"},
 		{Strategy{Interval: time.Millisecond}, "want at least 10ms"},
 	} {
+		c.s.Channel = cmp.Or(c.s.Channel, "cluster")
 		err := c.s.Check()
 		require.ErrorContains(t, err, c.want)
 		require.NotContains(t, err.Error(), "sesame")
@@ -129,24 +161,22 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-func TestChannelName(t *testing.T) {
-	for _, c := range []struct{ channel, cookie, want string }{
-		{"", "Ab-c_9+/==", "Ab_c_9____"},
-		{"", strings.Repeat("Ab", 40), strings.Repeat("Ab", 31) + "A"},
-		{`My "cluster"`, "ignored", `My "cluster"`},
-		{strings.Repeat("é", 40), "", strings.Repeat("é", 31)},
+func TestLongChannelNameIsTruncated(t *testing.T) {
+	for name, want := range map[string]string{
+		`My "cluster"`:           `My "cluster"`,
+		strings.Repeat("Ab", 40): strings.Repeat("Ab", 31) + "A",
+		strings.Repeat("é", 40):  strings.Repeat("é", 31),
 	} {
-		s := &Strategy{Channel: c.channel}
-		got, err := s.channel(strategy.Local{Cookie: func() (string, error) { return c.cookie, nil }})
-		require.NoError(t, err)
-		require.Equal(t, c.want, got)
+		require.Equal(t, want, (&Strategy{Channel: name}).channel())
 	}
+}
 
-	_, err := new(Strategy).channel(strategy.Local{})
-	require.ErrorContains(t, err, "Channel: is required")
-	missing := errors.New("no cookie")
-	_, err = new(Strategy).channel(strategy.Local{Cookie: func() (string, error) { return "", missing }})
-	require.ErrorIs(t, err, missing)
+func TestChannelIsRequired(t *testing.T) {
+	_, _, err := load("postgres")
+	require.ErrorContains(t, err, "topologies.db.channel_name is missing")
+
+	ctx := strategy.WithLocal(t.Context(), strategy.Local{Cookie: func() (string, error) { return "sesame", nil }})
+	require.ErrorContains(t, new(Strategy).Run(ctx, nil), "Channel: is missing")
 }
 
 // load returns a configuration with one topology, and its strategy.
@@ -194,7 +224,7 @@ func TestInvalidOptionsAreRejected(t *testing.T) {
 		"heartbeat_interval: 1":    "topologies.db.heartbeat_interval: 1ms: want at least",
 		"heartbeat_interval: soon": `heartbeat_interval is "soon"`,
 	} {
-		_, _, err := load("{strategy: postgres, " + options + "}")
+		_, _, err := load("{strategy: postgres, channel_name: c, " + options + "}")
 		require.ErrorContains(t, err, want)
 		require.NotContains(t, err.Error(), "sesame")
 	}
@@ -204,7 +234,7 @@ func TestInvalidOptionsAreRejected(t *testing.T) {
 func TestExampleHasAllOptions(t *testing.T) {
 	example, err := os.ReadFile("example.yaml")
 	require.NoError(t, err)
-	c, _, err := load("postgres")
+	c, _, err := load("{strategy: postgres, channel_name: c}")
 	require.NoError(t, err)
 	for _, s := range c.Settings() {
 		if name, ok := strings.CutPrefix(s.Key, "topologies.db."); ok && !strings.HasPrefix(name, "form") && name != "cluster" {

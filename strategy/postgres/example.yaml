@@ -8,9 +8,9 @@ database:
   # password: opensesame       # default: PGPASSWORD. It is safer to keep it in a file:
   # password_file: /etc/gonode/database.password
   database: shop               # must be the same for all nodes
-  ssl: true                    # true verifies the server; or false, or an sslmode such as require; default: prefer
+  ssl: true                    # true verifies the server; or false, or an sslmode such as require; default: true with a CA, or prefer
   # ssl_ca_file: /etc/gonode/database-ca.pem # default: the system's CA certificates
   parameters: [application_name=gonode] # additional connection parameters
-  # channel_name: cluster      # default: the cookie, with _ for every non-word character
+  channel_name: cluster        # required; must be the same for all nodes
   # channel_name_file: /etc/gonode/database.channel
   heartbeat_interval: 5s       # a number without a unit means milliseconds

@@ -11,14 +11,14 @@ import (
 	"gonode/strategy/postgres"
 )
 
-// This node joins the Elixir nodes that use libcluster_postgres with the same database and cookie, and prints the nodes
-// that come and go.
+// This node joins the Elixir nodes that use libcluster_postgres with the same database and channel, and prints the
+// nodes that come and go.
 func Example() {
 	ctx := context.Background()
 	n, err := node.Start(ctx, node.Config{
 		Name:       "go@127.0.0.1",
 		Cookie:     os.Getenv("RELEASE_COOKIE"),
-		Topologies: strategy.Sources(&postgres.Strategy{URL: os.Getenv("DATABASE_URL")}),
+		Topologies: strategy.Sources(&postgres.Strategy{URL: os.Getenv("DATABASE_URL"), Channel: "cluster"}),
 	})
 	if err != nil {
 		log.Fatal(err)
@@ -38,7 +38,7 @@ func Example() {
 
 // Check validates the settings without contacting the database, and never includes the URL in an error.
 func ExampleStrategy_Check() {
-	s := &postgres.Strategy{URL: "ecto://shop:opensesame@db.internal/shop?pool_size=10"}
+	s := &postgres.Strategy{URL: "ecto://shop:opensesame@db.internal/shop?pool_size=10", Channel: "cluster"}
 	fmt.Println(s.Check())
 	s.URL = "mysql://shop:opensesame@db.internal/shop"
 	fmt.Println(s.Check())

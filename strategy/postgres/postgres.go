@@ -4,7 +4,7 @@
 //
 //	n, err := node.Start(ctx, node.Config{
 //		Name:       "go@10.0.0.5",
-//		Topologies: strategy.Sources(&postgres.Strategy{URL: os.Getenv("DATABASE_URL")}),
+//		Topologies: strategy.Sources(&postgres.Strategy{URL: os.Getenv("DATABASE_URL"), Channel: "cluster"}),
 //	})
 //
 // The strategy keeps one connection open, and needs no tables and no privileges other than CONNECT. The connection must
@@ -14,9 +14,6 @@
 //
 // Any user of the database can send a notification. This only makes nodes try to connect, which fails without the
 // cookie. Invalid names are ignored, and at most 1,024 nodes are kept.
-//
-// The default channel is derived from the cookie. Anyone who can see the nodes' SQL statements, in the server log or in
-// pg_stat_activity, can therefore learn the cookie. Set [Strategy.Channel] on all nodes to prevent that.
 //
 // Package daemon doesn't include this strategy, so that programs without it don't compile pgx. To include it, add
 // [Kind] to daemon.Options.Strategies.
@@ -30,8 +27,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -46,8 +41,8 @@ const (
 	maxChannel  = 63 // the length in bytes to which PostgreSQL truncates identifiers
 )
 
-// Strategy finds nodes with PostgreSQL's LISTEN and NOTIFY. It takes the name and the cookie of the node from the
-// context of Run; see [strategy.Local]. Don't change a Strategy while it runs.
+// Strategy finds nodes with PostgreSQL's LISTEN and NOTIFY. It takes the name of the node from the context of
+// Run; see [strategy.Local]. Don't change a Strategy while it runs.
 //
 // Connection settings that are set neither in a field nor in the URL come from libpq's environment variables, such as
 // PGHOST and PGPASSWORD. The password can also come from ~/.pgpass.
@@ -73,19 +68,19 @@ type Strategy struct {
 	Database string `config:"database" default:"(from url or PGDATABASE, or the username)"`
 
 	// SSLMode is libpq's sslmode, such as "require". As in Postgrex, "true" means "verify-full" and "false" means
-	// "disable". The default is "prefer".
-	SSLMode string `config:"ssl" default:"(from url or PGSSLMODE, or prefer)"`
+	// "disable". The default is "verify-full" if SSLRootCert, sslrootcert or PGSSLROOTCERT names a CA, and "prefer" otherwise.
+	SSLMode string `config:"ssl" default:"(from url or PGSSLMODE; else true with a CA, and prefer without)"`
 
 	// SSLRootCert is the path of a PEM file with the CA certificates that verify the server, instead of the system's.
-	// They are used only if SSLMode requires TLS.
 	SSLRootCert string `config:"ssl_ca_file" path:"true" default:"(the system's CA certificates)"`
 
 	// Parameters are additional connection parameters in the form name=value, such as "application_name=shop". Those
 	// that are not connection settings of libpq are sent to the server.
 	Parameters []string `config:"parameters" pairs:"true" default:"(none)"`
 
-	// Channel is the name of the channel. It is case-sensitive, and only its first 63 bytes count. If empty, the cookie
-	// is used, with every byte other than an ASCII letter or digit replaced by "_". It never appears in logs or errors.
+	// Channel is the name of the channel. It is case-sensitive, and only its first 63 bytes count. It is required.
+	// Set it on the Elixir nodes too, because libcluster_postgres otherwise derives it from the cookie, which then reaches
+	// the database's log. The name never appears in gonode's logs or errors.
 	//
 	// Postgrex can't listen on a name longer than 63 bytes. libcluster_postgres before 0.2, and copies of its
 	// Cluster.Strategy.Postgres, need a lowercase name, because they listen on the name as written but send to its
@@ -131,6 +126,9 @@ func (s *Strategy) Check() error {
 			add(fmt.Sprintf("Parameters[%d]", i), "parameters are not kept secret: put the password into the URL")
 		}
 	}
+	if s.Channel == "" {
+		add("Channel", "is missing: give all nodes the same channel_name, such as cluster")
+	}
 	if strings.Contains(s.Channel, "\x00") {
 		add("Channel", "contains a NUL character, which PostgreSQL does not allow")
 	}
@@ -155,40 +153,14 @@ func (s *Strategy) Settle() time.Duration { return max(s.interval(), timeout) + 
 func (s *Strategy) interval() time.Duration { return cmp.Or(s.Interval, DefaultInterval) }
 func (s *Strategy) logger() *slog.Logger    { return cmp.Or(s.Logger, slog.New(slog.DiscardHandler)) }
 
-// channel returns the channel name: s.Channel or a name derived from the cookie, truncated to maxChannel bytes.
-func (s *Strategy) channel(local strategy.Local) (string, error) {
-	name := s.Channel
-	if name == "" {
-		if local.Cookie == nil {
-			return "", fieldError("Channel", "is required if no node runs the strategy")
-		}
-		cookie, err := local.Cookie()
-		if err != nil {
-			return "", fmt.Errorf("channel_name is not set, so the cookie is needed: %w", err)
-		}
-		name = channelOfCookie(cookie)
+// channel returns s.Channel, truncated to maxChannel bytes.
+func (s *Strategy) channel() string {
+	if len(s.Channel) <= maxChannel {
+		return s.Channel
 	}
-	if len(name) > maxChannel {
-		s.logger().Warn(
-			"the name of the PostgreSQL channel is longer than 63 bytes, so Elixir nodes can't listen on it",
-			"hint", "set a shorter channel_name on all nodes; the default is the cookie",
-		)
-		name = strings.ToValidUTF8(name[:maxChannel], "") // truncate at a character boundary, as PostgreSQL does
-	}
-	return name, nil
-}
-
-// channelOfCookie replaces every byte of a cookie that is not an ASCII letter or digit with an underscore.
-func channelOfCookie(cookie string) string {
-	name := []byte(cookie)
-	for i, c := range name {
-		if !isASCIILetterOrDigit(c) {
-			name[i] = '_'
-		}
-	}
-	return string(name)
-}
-
-func isASCIILetterOrDigit(c byte) bool {
-	return c < utf8.RuneSelf && unicode.In(rune(c), unicode.Letter, unicode.Digit)
+	s.logger().Warn(
+		"the name of the PostgreSQL channel is longer than 63 bytes, so Elixir nodes can't listen on it",
+		"hint", "set a shorter channel_name on all nodes",
+	)
+	return strings.ToValidUTF8(s.Channel[:maxChannel], "") // truncate at a character boundary, as PostgreSQL does
 }

@@ -39,7 +39,21 @@ func (s *Strategy) connString() (string, error) {
 	set("dbname", s.Database)
 	set("sslmode", sslMode(s.SSLMode))
 	set("sslrootcert", s.SSLRootCert)
+	hasCA := hasSetting(query, "sslrootcert", "PGSSLROOTCERT")
+	if hasCA && !hasSetting(query, "sslmode", "PGSSLMODE") {
+		set("sslmode", "verify-full") // pgx's default, prefer, would ignore the CA
+	}
 	return "postgres://" + base + "?" + strings.Join(query, "&"), nil
+}
+
+// hasSetting reports whether a connection setting has a value in the query or in its environment variable.
+func hasSetting(query []string, name, variable string) bool {
+	for _, parameter := range query {
+		if key, value, _ := strings.Cut(parameter, "="); key == name && value != "" {
+			return true
+		}
+	}
+	return os.Getenv(variable) != ""
 }
 
 // urlParts splits a URL into credentials, hosts, path and query. Like Ecto, it accepts variants of the scheme, such as
@@ -53,7 +67,7 @@ func splitURL(address string) (base string, query []string, err error) {
 	if m == nil {
 		if strings.HasPrefix(address, "$") || input.Template(address) != "" {
 			return "", nil, fieldError("URL", "contains a variable, which gonode does not expand: "+
-				`pass the value with -O "TOPOLOGY.url=$DATABASE_URL", or put it in a file and set url_file`)
+				`put the URL in a file and set url_file, or export GONODE_OPTION="TOPOLOGY.url=$DATABASE_URL"`)
 		}
 		return "", nil, fieldError("URL", "want a URL that begins with postgres://, postgresql:// or ecto://")
 	}
