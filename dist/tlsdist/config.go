@@ -108,9 +108,6 @@ func (t *TLS) use(id *identity) {
 	for _, refused := range t.Refused() {
 		t.log.Warn("Erlang nodes can't use the file of TLS options", "error", refused)
 	}
-	if id.server.acceptsAnonymous() {
-		t.log.Warn("TLS peers without a certificate are accepted", "hint", anonymousHint)
-	}
 	if flaw := id.server.flaw(x509.ExtKeyUsageServerAuth, id.client.nameOf(t.host)); flaw != nil {
 		t.log.Warn("other nodes may refuse the certificate of this node", "error", flaw)
 	}
@@ -214,7 +211,6 @@ func (c Config) options(read func(string) ([]byte, error)) (client, server optio
 		o.cacertfile = c.CAFile
 		o.verify = true
 		o.required = true
-		o.requiredIsSet = true
 		return o, o, nil
 	}
 	if c.CertFile+c.KeyFile+c.CAFile != "" {

@@ -24,7 +24,7 @@
 //   - certfile, keyfile, cacertfile, depth: The key can't be encrypted, and password is ignored.
 //   - certs_keys: Only the first certificate is used.
 //   - verify: The default is verify_peer for the client, and verify_none for the server. Verification requires cacertfile.
-//   - fail_if_no_peer_cert: The default is false, unlike in OTP 26 and later. The node warns if the option is missing.
+//   - fail_if_no_peer_cert: The default is true with verify_peer, as in OTP 26 and later.
 //     It is an error to set it to true without verify_peer, unless Config.ServerOptional is set.
 //   - versions: List TLS 1.3 first. With TLS 1.2, a connection from an Erlang node closes after 268 million messages.
 //   - ciphers: It doesn't apply to TLS 1.3.

@@ -56,11 +56,12 @@ func (e *ErlangNode) defaultRoles(hasFile bool) (client, server options, err err
 
 // completeServer sets the default of fail_if_no_peer_cert, which follows the other options since OTP 26.
 func (e *ErlangNode) completeServer(server *options) {
-	if e == nil || e.BeforeOTP26 || server.requiredIsSet {
+	if e != nil && e.BeforeOTP26 {
 		return
 	}
-	server.required = server.verify
-	server.requiredIsSet = true
+	if !server.requiredIsSet {
+		server.required = server.verify
+	}
 }
 
 // setWord stores an option whose value is a word on erl's command line.

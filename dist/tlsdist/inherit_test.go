@@ -26,7 +26,7 @@ func TestOptionsOfErlangNode(t *testing.T) {
 		{
 			name: "the file overrides flags", words: "server_certfile a server_verify verify_peer", file: `[{server, [{certfile, "b"}]}].`,
 			client: options{verify: true, depth: 10},
-			server: options{certfile: "b", verify: true, required: true, requiredIsSet: true, depth: 10},
+			server: options{certfile: "b", verify: true, required: true, depth: 10},
 		},
 		{
 			name: "the file replaces flags", beforeOTP26: true, words: "server_verify verify_peer", file: `[{server, [{certfile, "b"}]}].`,
@@ -41,7 +41,7 @@ func TestOptionsOfErlangNode(t *testing.T) {
 		{
 			name: "no certificate is required by default without verify_peer", words: "server_certfile a",
 			client: options{verify: true, depth: 10},
-			server: options{certfile: "a", requiredIsSet: true, depth: 10},
+			server: options{certfile: "a", depth: 10},
 		},
 		{
 			name: "the file adds verify_peer", words: "server_fail_if_no_peer_cert true", file: `[{server, [{verify, verify_peer}]}].`,

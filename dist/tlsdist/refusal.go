@@ -75,17 +75,7 @@ func (t *TLS) Refused() []string {
 // acceptsNobody reports whether a server with these options requires a certificate that it never requests.
 func (o options) acceptsNobody() bool { return o.required && !o.verify }
 
-const anonymousHint = "add {fail_if_no_peer_cert, true} to the server options to reject them, as OTP 26 and later do by default"
-
-// acceptsAnonymous reports whether a server with these options accepts peers without a certificate, although Erlang
-// nodes with the same file may reject them.
-func (o options) acceptsAnonymous() bool { return o.verify && !o.requiredIsSet }
-
-// Warnings returns a message for each probable mistake in Config.OptFile, including those of [TLS.Refused].
-func (t *TLS) Warnings() []string {
-	all := t.Refused()
-	if t != nil && t.current.Load().server.acceptsAnonymous() {
-		all = append(all, "peers without a certificate are accepted: "+anonymousHint)
-	}
-	return all
-}
+// Warnings returns the same messages as [TLS.Refused].
+//
+// Deprecated: Use Refused.
+func (t *TLS) Warnings() []string { return t.Refused() }

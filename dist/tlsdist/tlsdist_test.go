@@ -184,7 +184,7 @@ func TestParsesErlangOptionsFile(t *testing.T) {
 		{client, [{certfile, os:getenv("NODE_CERT", "/a")}, {customize_hostname_check, [
 			{match_fun, public_key:pkix_verify_hostname_match_fun(https)}]}]}].`))
 	require.NoError(t, err)
-	require.Equal(t, options{certfile: "/certs/tls.crt", keyfile: "/certs/tls.key", depth: 10, verify: true}, server)
+	require.Equal(t, options{certfile: "/certs/tls.crt", keyfile: "/certs/tls.key", depth: 10, verify: true, required: true}, server)
 	require.Equal(t, options{certfile: "/a", depth: 10, verify: true, wildcards: true}, client)
 
 	// This form appears in RabbitMQ's guide.
@@ -226,23 +226,29 @@ func TestParsesErlangOptionsFile(t *testing.T) {
 	require.ErrorContains(t, err, "either an options file")
 }
 
-func TestWarnsAboutPeersWithoutCertificate(t *testing.T) {
+func TestVerifyPeerRequiresCertificateByDefault(t *testing.T) {
 	ca := certtest.New(t)
 	files := fmt.Sprintf("{certfile, %q}, {cacertfile, %q}", ca.Issue("node.pem", []string{"b"}), ca.File)
-	for server, warnings := range map[string]int{
-		"{verify, verify_peer}":                                1,
-		"{verify, verify_peer}, {fail_if_no_peer_cert, true}":  0,
-		"{verify, verify_peer}, {fail_if_no_peer_cert, false}": 0,
-		"{verify, verify_none}":                                0,
+	for _, c := range []struct {
+		server string
+		like   *ErlangNode
+		admits bool
+	}{
+		{server: "{verify, verify_peer}"},
+		{server: "{verify, verify_peer}, {fail_if_no_peer_cert, true}"},
+		{server: "{verify, verify_peer}, {fail_if_no_peer_cert, false}", admits: true},
+		{server: "{verify, verify_none}", admits: true},
+		{server: "{verify, verify_peer}", like: &ErlangNode{BeforeOTP26: true}, admits: true},
 	} {
-		var log strings.Builder
-		path := ca.Write("ssl_dist.conf", fmt.Sprintf("[{server, [%s, %s]}, {client, [%[1]s]}].", files, server))
-		secure, err := New(Config{OptFile: path}, "a@b", slog.New(slog.NewTextHandler(&log, nil)))
-		require.NoError(t, err)
-		require.Len(t, secure.Warnings(), warnings, server)
-		require.Equal(t, warnings, strings.Count(log.String(), "{fail_if_no_peer_cert, true}"), server)
+		path := ca.Write("ssl_dist.conf", fmt.Sprintf("[{server, [%s, %s]}, {client, [%[1]s]}].", files, c.server))
+		server := newTLS(t, Config{OptFile: path, Like: c.like}).current.Load().server
+		err := server.check(tls.ConnectionState{}, x509.ExtKeyUsageClientAuth, "")
+		if c.admits {
+			require.NoError(t, err, c.server)
+		} else {
+			require.ErrorIs(t, err, handshake.ErrCertificate, c.server)
+		}
 	}
-	require.Empty(t, newTLS(t, Config{CertFile: ca.Issue("node.pem", []string{"b"}), CAFile: ca.File}).Warnings())
 }
 
 // TestVerificationOptions checks the options that change which certificates are valid.

@@ -32,7 +32,8 @@ func (r *role) check(state tls.ConnectionState, usage x509.ExtKeyUsage, name str
 	}
 	if len(state.PeerCertificates) == 0 {
 		if r.required {
-			return refuse(errors.New("none was sent"), "add certfile and keyfile to its client options")
+			return refuse(errors.New("none was sent"), "add certfile and keyfile to its client options, "+
+				"or {fail_if_no_peer_cert, false} to this node's server options")
 		}
 		return nil
 	}
