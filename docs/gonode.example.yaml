@@ -129,7 +129,7 @@ topologies:
     strategy: gossip
     port: 45892
     groups: [skycluster, libcluster] # default: both, 230.1.1.251 and 233.252.1.32 (libcluster: multicast_addr)
-    interfaces: [lo]             # names or addresses; default: all (libcluster: multicast_if)
+    interfaces: [lo]             # names or addresses; default: the one with the address in the node's name, or all (libcluster: multicast_if)
     if_addr: 0.0.0.0             # added to interfaces unless it is 0.0.0.0; without interfaces, the only one used
     ttl: 1                       # 1 keeps packets on the local network (libcluster: multicast_ttl)
     broadcast_only: false        # true: send to broadcast addresses instead of multicast groups
@@ -183,10 +183,10 @@ topologies:
     # password: opensesame       # default: PGPASSWORD. It is safer to keep it in a file:
     # password_file: /etc/gonode/database.password
     database: shop               # must be the same for all nodes
-    ssl: true                    # true verifies the server; or false, or an sslmode such as require; default: prefer
+    ssl: true                    # true verifies the server; or false, or an sslmode such as require; default: true with a CA, or prefer
     # ssl_ca_file: /etc/gonode/database-ca.pem # default: the system's CA certificates
     parameters: [application_name=gonode] # additional connection parameters
-    # channel_name: cluster      # default: the cookie, with _ for every non-word character
+    channel_name: cluster        # required; must be the same for all nodes
     # channel_name_file: /etc/gonode/database.channel
     heartbeat_interval: 5s       # a number without a unit means milliseconds
 

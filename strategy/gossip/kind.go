@@ -34,7 +34,9 @@ func (o *options) Make(env strategy.Env) (strategy.Strategy, error) {
 	}
 	o.Secret = cmp.Or(o.Secret, o.SecretFile)
 	o.Logger = env.Logger
-	if !env.Silent {
+	if env.Silent {
+		o.silentName = env.Self
+	} else {
 		o.Self = env.Self
 	}
 	for _, g := range o.Groups {

@@ -28,12 +28,12 @@ func TestReceivesMoreGroupsThanOneSocketCanJoin(t *testing.T) {
 	requireAllGroups()
 
 	// Other groups only fit into the same sockets if the previous ones have been left.
-	s.MulticastInterfaces = []string{"vanished0"}
+	n.wanted = []string{"vanished0"}
 	n.refresh()
 	for i := range s.Groups {
 		s.Groups[i] = netip.AddrFrom4([4]byte{239, 78, 0, byte(i + 1)})
 	}
-	s.MulticastInterfaces = []string{"127.0.0.1"}
+	n.wanted = []string{"127.0.0.1"}
 	n.refresh()
 	requireAllGroups()
 

@@ -23,7 +23,7 @@ func TestGroupsAreLeftWhenInterfaceIsNoLongerUsed(t *testing.T) {
 		require.Error(t, join(d), "the socket is still a member of %v", d)
 	}
 
-	s.MulticastInterfaces = []string{"vanished0"}
+	n.wanted = []string{"vanished0"}
 	n.refresh()
 	for _, d := range joined {
 		require.NoError(t, join(d), "the socket has left %v", d)

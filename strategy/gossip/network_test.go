@@ -269,7 +269,8 @@ func TestOwnAndUnrelatedPacketsAreDropped(t *testing.T) {
 		{restricted, "b@h", other, ours, 3, ""},    // from this host, via the loopback interface
 		{restricted, "b@h", stranger, ours, 0, ""}, // the interface is unknown
 	} {
-		n := &network{s: &Strategy{Self: "a@h", MulticastInterfaces: c.interfaces}, log: slog.New(slog.DiscardHandler),
+		s := &Strategy{Self: "a@h", MulticastInterfaces: c.interfaces}
+		n := &network{s: s, wanted: s.wantedInterfaces(), log: slog.New(slog.DiscardHandler),
 			problems: map[string]string{},
 			interfaces: []iface{
 				{Interface: net.Interface{Index: 1, Name: "eth0"}, addrs: addrs(ours), used: true},
@@ -539,7 +540,7 @@ func TestDeadNodeDoesNotDelayOtherDials(t *testing.T) {
 func TestUnspecifiedAddressChoosesNoInterface(t *testing.T) {
 	used := func(wanted ...string) (names []string) {
 		s := &Strategy{MulticastInterfaces: wanted, BroadcastOnly: true} // joins no groups, so it needs no socket
-		n := &network{s: s, log: s.logger(), problems: map[string]string{}}
+		n := &network{s: s, wanted: s.wantedInterfaces(), log: s.logger(), problems: map[string]string{}}
 		n.refresh()
 		for _, f := range n.interfaces {
 			if f.used {
