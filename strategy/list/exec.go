@@ -32,7 +32,7 @@ type Exec struct {
 	Dir string `config:"dir" path:"true" default:"(gonode's working directory)"`
 
 	// Env is the program's environment, as NAME=value entries. If nil, the program inherits the current
-	// environment, except for GONODE_COOKIE and other variables that may contain gonode's secrets.
+	// environment, except for GONODE_COOKIE, RELEASE_COOKIE and other variables that may contain gonode's secrets.
 	Env []string `config:"env" default:"(gonode's environment)" secret:"true"`
 }
 

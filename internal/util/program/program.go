@@ -1,5 +1,5 @@
-// Package program runs other programs, such as the hooks that a user has configured. They don't inherit gonode's own
-// secret variables; see [PrivateVariables].
+// Package program runs other programs, such as the hooks that a user has configured. They don't inherit gonode's
+// secret variables; see [IsPrivate].
 package program
 
 import (
@@ -212,28 +212,37 @@ func (t *tail) String() string {
 	return strings.Join(strings.Fields(strings.ToValidUTF8(string(t.last), "?")), " ")
 }
 
-// PrivateVariables returns the environment variables that child processes must not inherit: gonode's own variables that may
-// contain secrets, and the variables that systemd sets for this process only.
+// privateVariables are those from which gonode reads a cookie or other secrets, and those that systemd sets for this
+// process only.
+var privateVariables = []string{
+	"GONODE_COOKIE", "RELEASE_COOKIE", "GONODE_HOOK", "GONODE_OPTION", "GONODE_SET",
+	"NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID", "LISTEN_FDS", "LISTEN_PID", "LISTEN_FDNAMES",
+}
+
+// IsPrivate reports whether child processes must not inherit an environment variable. A flag may hold a secret if its
+// variable is private.
+func IsPrivate(name string) bool {
+	isOwnSetting := strings.HasPrefix(name, "GONODE_APP_") // defined by the application
+	return isOwnSetting || slices.Contains(privateVariables, name)
+}
+
+// PrivateVariables returns the names for which [IsPrivate] is true. It lists an application's settings only if they are set.
 func PrivateVariables() []string {
-	private := []string{
-		"GONODE_COOKIE", "GONODE_HOOK", "GONODE_OPTION", "GONODE_SET",
-		"NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID", "LISTEN_FDS", "LISTEN_PID", "LISTEN_FDNAMES",
-	}
+	private := slices.Clone(privateVariables)
 	for _, pair := range os.Environ() {
 		name, _, _ := strings.Cut(pair, "=")
-		if strings.HasPrefix(name, "GONODE_APP_") { // application-defined settings
+		if IsPrivate(name) && !slices.Contains(private, name) {
 			private = append(private, name)
 		}
 	}
 	return private
 }
 
-// Environ returns the environment without [PrivateVariables].
+// Environ returns the environment without the private variables.
 func Environ() []string {
-	private := PrivateVariables()
 	return slices.DeleteFunc(os.Environ(), func(pair string) bool {
 		name, _, _ := strings.Cut(pair, "=")
-		return slices.Contains(private, name)
+		return IsPrivate(name)
 	})
 }
 
