@@ -97,6 +97,9 @@ type Options struct {
 //
 // A child uses its parent's TLS options, unless it is configured with TLS files of its own. If it can't honor them, it
 // logs a warning and has no other connection than the one to its parent.
+//
+// Main masks the values of --cookie, --hook, --option, --set and the --app flags in os.Args, because packages expvar and
+// net/http/pprof publish the command line on http.DefaultServeMux. If you need those values, copy os.Args first.
 func Main(o Options) {
 	program.SurviveClosedPipes()
 	supervisor := parent.Adopt()
@@ -122,6 +125,7 @@ func Main(o Options) {
 		Log: func(logger *slog.Logger) { useLogger(logger, a.IsChild) },
 	})
 	args := os.Args[1:]
+	os.Args = maskSecrets(root.Flags(), os.Args)
 	switch {
 	case len(args) > 1 && args[0] == "epmd" && args[1] == "serve":
 		root = service.ServeEPMD(a)

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -71,6 +72,9 @@ func program() {
 		Configure: func(cfg *node.Config) { cfg.NilAsUndefined = true },
 		Start: func(ctx context.Context, n *node.Node) error {
 			started, goNode = ctx, n
+			if slices.Contains(os.Args, "node=peer@127.0.0.1") {
+				return errors.New("os.Args shows the value of --option")
+			}
 			if err := n.Call(ctx, peer, gen.Atom("starting"), nil); err != nil {
 				return err
 			}
