@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,17 +31,15 @@ func (n *Node) listen(context.Context) (err error) {
 
 // listen opens the port for connections from other nodes.
 func (c *Config) listen() (net.Listener, error) {
-	spec := c.Listen
-	if spec == "" {
-		host, err := c.defaultListenHost()
-		if err != nil {
-			return nil, err
-		}
-		spec = net.JoinHostPort(host, "0")
-	}
+	spec := cmp.Or(c.Listen, "0")
 	host, first, last, err := parseListen(spec)
 	if err != nil {
 		return nil, fmt.Errorf("listen address %q: %w", spec, err)
+	}
+	if isPortsOnly(spec) {
+		if host, err = c.defaultListenHost(spec); err != nil {
+			return nil, err
+		}
 	}
 	for port := first; ; port++ {
 		ln, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
@@ -59,9 +58,15 @@ func CheckListen(spec string) error {
 	return err
 }
 
-var errListenSyntax = errors.New("want host:port or host:first-last, such as 127.0.0.1:0 or :9100-9105")
+var errListenSyntax = errors.New("want a port, a range or host:port, such as 9100, 9100-9105 or 127.0.0.1:0")
+
+// isPortsOnly reports whether spec leaves the host to the node's name. In contrast, ":9100" means all interfaces.
+func isPortsOnly(spec string) bool { return !strings.Contains(spec, ":") }
 
 func parseListen(spec string) (host string, first, last int, err error) {
+	if isPortsOnly(spec) {
+		spec = ":" + spec
+	}
 	host, ports, err := net.SplitHostPort(spec)
 	if err != nil {
 		return "", 0, 0, errListenSyntax
@@ -81,10 +86,10 @@ func parseListen(spec string) (host string, first, last int, err error) {
 	return host, first, last, nil
 }
 
-// defaultListenHost returns the host to listen on if Listen is empty. If the host part of the node's name is an IP
+// defaultListenHost returns the host to listen on if Listen has none. If the host part of the node's name is an IP
 // address, it returns that address. If the host resolves only to loopback addresses, it returns one of them. Otherwise
-// it returns "", which means all interfaces.
-func (c *Config) defaultListenHost() (string, error) {
+// it returns "", which means all interfaces. The ports are only used in advice.
+func (c *Config) defaultListenHost(ports string) (string, error) {
 	_, host, err := dist.ParseName(c.Name)
 	if err != nil {
 		return "", err
@@ -102,7 +107,7 @@ func (c *Config) defaultListenHost() (string, error) {
 		}
 		return "", adviseListen(
 			fmt.Errorf("the host of node name %s can't be resolved: %w", c.Name, err),
-			remedy+"; to start before the name is in DNS",
+			remedy+"; to start before the name is in DNS", ports,
 		)
 	}
 	if fallback && host != "localhost" { // DNS may only be down for now, and other machines must reach the node afterwards
@@ -120,7 +125,7 @@ func (c *Config) defaultListenHost() (string, error) {
 	if !strings.Contains(strings.ToLower(host), "localhost") { // Debian maps the machine's own name to 127.0.1.1
 		c.Logger.Info("listening only on loopback; other machines can't connect", "reason", adviseListen(
 			fmt.Errorf("%s resolves to %s", host, loopback),
-			"to accept their connections",
+			"to accept their connections", ports,
 		))
 	}
 	return loopback, nil
@@ -142,10 +147,11 @@ func listenError(err error) error {
 type listenAdviceError struct {
 	advice.Adviser
 	purpose string // the start of the remedy
+	ports   string // the configured port or range, or "0"
 }
 
-func adviseListen(cause error, purpose string) error {
-	e := &listenAdviceError{purpose: purpose}
+func adviseListen(cause error, purpose, ports string) error {
+	e := &listenAdviceError{purpose: purpose, ports: ports}
 	e.Adviser = advice.Add(cause, e.ListenAdvice("Config.Listen"))
 	return e
 }
@@ -155,5 +161,9 @@ func (e *listenAdviceError) Unwrap() error { return e.Adviser }
 
 // ListenAdvice returns the remedy. The argument names the setting for the listen address, such as "--listen".
 func (e *listenAdviceError) ListenAdvice(setting string) string {
-	return e.purpose + ", set " + setting + " to :0, which means a free port on all interfaces"
+	meaning := "all interfaces"
+	if e.ports == "0" {
+		meaning = "a free port on all interfaces"
+	}
+	return fmt.Sprintf("%s, set %s to :%s, which means %s", e.purpose, setting, e.ports, meaning)
 }

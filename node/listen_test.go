@@ -93,3 +93,17 @@ func TestBusyPortWithoutEPMDLeadsToListWithAddresses(t *testing.T) {
 	require.ErrorContains(t, err, "no free port")
 	require.NotContains(t, err.Error(), "addresses", "the ports of the peers don't depend on this node's")
 }
+
+func TestPortWithoutHostListensWhereNamePoints(t *testing.T) {
+	t.Parallel()
+	for _, format := range []string{"%d", "%d-%[1]d"} {
+		port := freeport.Get()
+		n := start(t, "a@127.0.0.1", 0, func(c *Config) { c.EPMD, c.Listen = epmd.None, fmt.Sprintf(format, port) })
+		require.Equal(t, fmt.Sprint("127.0.0.1:", port), n.Addr().String())
+	}
+}
+
+func TestListenAdviceKeepsConfiguredPort(t *testing.T) {
+	err := adviseListen(syscall.EINVAL, "to start", "9100").(*listenAdviceError)
+	require.Equal(t, "to start, set --listen to :9100, which means all interfaces", err.ListenAdvice("--listen"))
+}

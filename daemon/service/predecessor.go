@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -92,10 +93,11 @@ func holderAddress(ctx context.Context, cfg node.Config) string {
 	if err != nil {
 		return ""
 	}
-	listenHost, port, _ := net.SplitHostPort(cfg.Listen)
-	if cfg.Listen != "" {
-		host = listenHost
+	address := cfg.Listen
+	if !strings.Contains(address, ":") { // the host comes from the node's name
+		address = net.JoinHostPort(host, cfg.Listen)
 	}
+	host, port, _ := net.SplitHostPort(address)
 	if host == "" || net.ParseIP(host).IsUnspecified() {
 		host = "localhost"
 	}
@@ -110,7 +112,7 @@ func holderAddress(ctx context.Context, cfg node.Config) string {
 	if cfg.Listener != nil || port == "" {
 		return ""
 	}
-	if !isInUse(cfg.Listen) {
+	if !isInUse(address) {
 		return ""
 	}
 	return net.JoinHostPort(host, port)

@@ -12,7 +12,7 @@ COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /program /program
 COPY --from=build --chown=65532:65532 /writable/ /
 USER 65532:65532
-ENV GONODE_LISTEN=0.0.0.0:9100
+ENV GONODE_LISTEN=9100
 # With --http, serve probes and metrics without inspecting other nodes.
 ENV GONODE_NO_INSPECT=true
 EXPOSE 9100 4369

@@ -10,6 +10,6 @@ RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /gonode ./cmd/gonode
 FROM scratch
 COPY --from=build /gonode /gonode
 USER 65532:65532
-ENV GONODE_LISTEN=0.0.0.0:9100
+ENV GONODE_LISTEN=9100
 EXPOSE 9100 4369
 ENTRYPOINT ["/gonode"]

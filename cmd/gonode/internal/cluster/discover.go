@@ -19,6 +19,7 @@ import (
 	"gonode/internal/cli"
 	"gonode/internal/cli/output"
 	"gonode/internal/util/input"
+	"gonode/node"
 	"gonode/strategy"
 	"gonode/strategy/gossip"
 )
@@ -27,7 +28,6 @@ type discoverFlags struct {
 	config   service.ConfigFlags
 	topology string
 	timeout  time.Duration
-	cookie   cli.CookieFlags
 	port     cli.PortFlags
 	log      cli.LogFlags
 	out      cli.OutputFlags
@@ -44,8 +44,7 @@ func Discover(a *cli.App) *cobra.Command {
 		Use:   "discover",
 		Short: "Show which nodes discovery finds",
 		Long: `Run the configured strategies once and print the nodes they find, without connecting to those nodes. If a
-strategy fails, the exit code is that of the first failure. Only the postgres strategy needs the cookie, from which it
-derives its default channel.
+strategy fails, the exit code is that of the first failure.
 
 With --listen, print incoming gossip packets instead, including the reason when a packet is ignored.`,
 		Example: `  gonode discover --strategy epmd --hosts db1.example.org,db2.example.org
@@ -80,7 +79,6 @@ With --listen, print incoming gossip packets instead, including the reason when 
 		Help:  "exit after this many packets; the exit code is 5 if fewer arrive within --for",
 	})
 	cli.AddPeriod(fs, &f.duration, "for", 0, "how long to listen (default until interrupted)")
-	f.cookie.Add(fs)
 	f.port.Add(fs)
 	f.log.Add(fs, "off")
 	f.out.Add(fs)
@@ -88,13 +86,14 @@ With --listen, print incoming gossip packets instead, including the reason when 
 	return cmd
 }
 
-// listenValue is discover's boolean --listen flag. It ignores values that look like addresses, because gonode run takes
+// listenValue is discover's boolean --listen flag. It ignores addresses and ports, because gonode run takes
 // its listen address from the same environment variable, GONODE_LISTEN.
 type listenValue struct{ pflag.Value }
 
 // Set implements pflag.Value.
 func (v listenValue) Set(text string) error {
-	if strings.Contains(text, ":") {
+	_, err := input.Bool(text) // 0 and 1 are ports too
+	if err != nil && node.CheckListen(input.Address(text)) == nil {
 		return nil
 	}
 	return v.Value.Set(text)
@@ -120,7 +119,6 @@ func (f *discoverFlags) load(ctx context.Context, a *cli.App, fs *pflag.FlagSet)
 		}
 		c.Topologies = c.Topologies[i : i+1]
 	}
-	f.cookie.File = c.CookieFile
 	env := strategy.Env{Self: c.Node.Name, EPMDPort: c.Node.EPMDPort, Logger: f.log.Logger(a), Silent: true}
 	sources, err := c.Sources(env, nil)
 	if err != nil {
@@ -151,8 +149,6 @@ func (f *discoverFlags) find(ctx context.Context, a *cli.App, fs *pflag.FlagSet)
 	if err != nil {
 		return err
 	}
-	// Load the cookie lazily, so that strategies that don't need it work without one.
-	ctx = strategy.WithLocal(ctx, strategy.Local{Cookie: sync.OnceValues(func() (string, error) { return f.cookie.Load(a) })})
 	results := make([]discovered, len(topologies))
 	done := a.Busy("querying %d topologies", len(topologies))
 	var tasks sync.WaitGroup
