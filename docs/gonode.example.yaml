@@ -5,9 +5,9 @@
 
 name: gonode@127.0.0.1           # name of the node; a host with a dot or an IP address makes it a long name, as with erl -name
 hidden: false                    # run a hidden node, which other nodes don't list in nodes(); the default if a topology has form
-listen: 127.0.0.1:0              # address to listen on, or host:first-last for a free port in a range. By default, the node
-                                 # listens on all interfaces. If the host in its name is an IP address or resolves only to
-                                 # loopback, it listens only there
+listen: 127.0.0.1:0              # port to listen on, or first-last for a free port in a range. By default, the node listens on
+                                 # all interfaces. If the host in its name is an IP address or resolves only to loopback, it
+                                 # listens only there. host:port chooses another host, and :port all interfaces
 cookie_file: ~/.erlang.cookie    # file that contains the cookie
 
 # TLS between nodes. If the PEM files change, new connections use them within a minute. TLS is off without this section.
@@ -51,6 +51,8 @@ wait: 0s                         # how long to wait at startup for min_members, 
 http:
   listen: [9140]                 # serve the dashboard, probes, metrics and events at this address: a port on the loopback
                                  # interface, host:port or unix:PATH; also inspects other nodes
+  public: false                  # serve the dashboard and events to other hosts too, without authentication; by default, they get
+                                 # only probes and metrics
   no_inspect: false              # don't inspect other nodes, even for the HTTP server or a problem hook
   ping_interval: 15s             # interval between round-trip measurements, with the HTTP server or a problem hook
   error_rate: 5                  # logged errors per second at which a node is bad; a tenth of that is a warning

@@ -10,7 +10,6 @@
 //
 // # Security
 //
-// The Server provides neither authentication nor TLS. Anyone who can reach it can see the names, addresses and errors
-// of nodes, and the names of their processes, tables and queues. Listen on the loopback interface or a Unix socket, or
-// put a reverse proxy in front of it.
+// The Server provides neither authentication nor TLS. It shows the names, addresses and errors of nodes, and the names
+// of their processes, tables and queues. Other hosts therefore get only probes and metrics, unless Config.Public is set.
 package admin

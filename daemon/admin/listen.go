@@ -1,10 +1,8 @@
 package admin
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"strconv"
 	"strings"
@@ -13,7 +11,7 @@ import (
 )
 
 // listen listens on spec, which has the format of Config.Listen.
-func listen(spec string, logger *slog.Logger) (net.Listener, error) {
+func listen(spec string) (net.Listener, error) {
 	network, addr, err := parseAddress(spec)
 	if err != nil {
 		return nil, fmt.Errorf("listen for HTTP on %q: %w", spec, err)
@@ -26,13 +24,6 @@ func listen(spec string, logger *slog.Logger) (net.Listener, error) {
 	}
 	if err != nil {
 		return nil, fmt.Errorf("listen for HTTP on %q: %w", spec, err)
-	}
-	if tcp, ok := ln.Addr().(*net.TCPAddr); ok && !tcp.IP.IsLoopback() {
-		level := slog.LevelInfo
-		if strings.HasPrefix(addr, ":") { // whoever omits the host may not have meant all interfaces
-			level = slog.LevelWarn
-		}
-		logger.Log(context.Background(), level, "HTTP server is reachable from other hosts, without authentication", "address", ln.Addr().String())
 	}
 	return ln, nil
 }

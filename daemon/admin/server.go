@@ -28,6 +28,10 @@ type Config struct {
 	// host means all interfaces. A Unix socket is accessible only to its owner.
 	Listen []string
 
+	// Public serves all routes at every address in Listen. By default, addresses other than loopback addresses and Unix
+	// sockets serve only /metrics, and the probes without the reason for a failure.
+	Public bool
+
 	// UserSocket is the path of an additional Unix socket. A failure to listen on it is logged rather than returned.
 	UserSocket string
 
@@ -130,12 +134,16 @@ func New(n *node.Node, cfg Config) *Server {
 
 func (s *Server) routes() http.Handler {
 	routes := s.dashboardRoutes()
-	routes["GET /healthz"] = s.healthz
-	routes["GET /readyz"] = s.readyz
+	routes["GET /healthz"] = probe(s.health, "ok")
+	routes["GET /readyz"] = probe(s.ready, "ready")
 	routes["GET /metrics"] = web.Bounded(s.metrics.handler.ServeHTTP)
 	routes["GET /events"] = s.events
 	routes["GET /explain/{node}"] = s.explain
+	return s.mux(routes)
+}
 
+// mux returns a handler for the routes, which counts their GET requests.
+func (s *Server) mux(routes map[string]http.HandlerFunc) http.Handler {
 	mux := http.NewServeMux()
 	for pattern, handler := range routes {
 		if path, isGet := strings.CutPrefix(pattern, "GET "); isGet {
@@ -147,7 +155,7 @@ func (s *Server) routes() http.Handler {
 	return web.CheckHost(mux)
 }
 
-// ServeHTTP implements http.Handler.
+// ServeHTTP implements http.Handler. It serves all routes, regardless of Config.Public.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.handler.ServeHTTP(w, r) }
 
 // Start listens on the addresses in Config.Listen and serves requests in the background until Shutdown. It fails if it
@@ -160,7 +168,7 @@ func (s *Server) Start() error {
 
 func (s *Server) start() error {
 	server := &http.Server{
-		Handler:           s.handler,
+		Handler:           s.listenerHandler(),
 		ReadHeaderTimeout: s.headerTime,
 		ReadTimeout:       readTime,
 		WriteTimeout:      writeTime,
@@ -203,7 +211,7 @@ func (s *Server) start() error {
 func (s *Server) listenAll() ([]net.Listener, error) {
 	var listeners []net.Listener
 	for _, spec := range s.cfg.Listen {
-		ln, err := listen(spec, s.cfg.Logger)
+		ln, err := listen(spec)
 		if err != nil {
 			for _, ln := range listeners {
 				ln.Close()
@@ -258,26 +266,25 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return err
 }
 
-// healthz reports whether the node is healthy. It calls Nodes only so that the check hangs, and thus fails, if the node
+// probe returns a handler that responds with the text success, or with status 503 and the error from check.
+func probe(check func() error, success string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		if err := check(); err != nil {
+			web.WriteText(w, http.StatusServiceUnavailable, err.Error()+"\n")
+			return
+		}
+		web.WriteText(w, http.StatusOK, success+"\n")
+	}
+}
+
+// health returns nil if the node is healthy. It calls Nodes only so that the check hangs, and thus fails, if the node
 // is deadlocked.
-func (s *Server) healthz(w http.ResponseWriter, _ *http.Request) {
+func (s *Server) health() error {
 	s.node.Nodes()
-	if err := s.node.Health(); err != nil {
-		web.WriteText(w, http.StatusServiceUnavailable, err.Error()+"\n")
-		return
-	}
-	web.WriteText(w, http.StatusOK, "ok\n")
+	return s.node.Health()
 }
 
-// readyz reports whether the node has found its cluster and the program is ready.
-func (s *Server) readyz(w http.ResponseWriter, _ *http.Request) {
-	if err := s.ready(); err != nil {
-		web.WriteText(w, http.StatusServiceUnavailable, err.Error()+"\n")
-		return
-	}
-	web.WriteText(w, http.StatusOK, "ready\n")
-}
-
+// ready returns nil if the node has found its cluster and the program is ready.
 func (s *Server) ready() error {
 	if err := s.node.Ready(); err != nil {
 		return err

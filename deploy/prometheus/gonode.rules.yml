@@ -92,7 +92,7 @@ groups:
           summary: >-
             Not ready: {{ range printf "gonode_ready{cluster=%q,namespace=%q,job=%q} == 0"
             $labels.cluster $labels.namespace $labels.job | query }}{{ .Labels.instance }} {{ end }}
-          description: "The first discovery hasn't finished, or there are fewer members than required. GET /readyz shows the reason."
+          description: "The first discovery hasn't finished, or there are fewer members than required. On its host, GET /readyz at localhost shows the reason."
 
       - alert: GonodeAlone
         expr: count by (cluster, namespace) (gonode:alone and (gonode:cut_off or gonode:alone offset 1m))
@@ -103,7 +103,7 @@ groups:
           summary: >-
             Cut off from all other nodes: {{ range printf "gonode:alone{cluster=%q,namespace=%q}"
             $labels.cluster $labels.namespace | query }}{{ .Labels.instance }} {{ end }}
-          description: "Other nodes are expected, but none of them is connected and responds. GET /explain/NODE shows the reason."
+          description: "Other nodes are expected, but none of them is connected and responds. For the reason, run gonode explain NODE on its host."
 
       - alert: GonodeNodesMissing
         expr: max by (cluster, namespace) (gonode:unreachable unless on (cluster, namespace, instance) (gonode:alone or gonode:reported{kind="missing"}))
@@ -112,7 +112,7 @@ groups:
           severity: warning
         annotations:
           summary: "Go nodes can't connect to {{ $value }} nodes"
-          description: "Discovery has found nodes that don't accept connections. GET /members lists them with their last errors."
+          description: "Discovery has found nodes that don't accept connections. For their last errors, run gonode members on its host."
 
       # A partition is one problem of many nodes, so its alert has no label node.
       - alert: GonodeNodeProblem
