@@ -125,7 +125,7 @@ func Main(o Options) {
 		Log: func(logger *slog.Logger) { useLogger(logger, a.IsChild) },
 	})
 	args := os.Args[1:]
-	os.Args = maskSecrets(root.Flags(), os.Args)
+	os.Args = cli.MaskSecrets(root.Flags(), os.Args)
 	switch {
 	case len(args) > 1 && args[0] == "epmd" && args[1] == "serve":
 		root = service.ServeEPMD(a)

@@ -1,22 +1,22 @@
-package daemon
+package cli
 
 import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
-
-	"gonode/daemon/service"
-	"gonode/internal/cli"
 )
 
 func TestSecretArgumentsAreMasked(t *testing.T) {
-	type settings struct {
-		Token   string `config:"token"`
-		Verbose bool   `config:"verbose"`
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	for _, name := range []string{"name", "cookie", "cookie-file", "set", "hook", "app-token"} {
+		flags.String(name, "", "")
 	}
-	a := &cli.App{Name: "shop", Settings: cli.Settings{New: func() any { return new(settings) }}}
-	flags := service.Root(a, service.Program{}).Flags()
+	flags.StringP("option", "O", "", "")
+	flags.StringP("config", "f", "", "")
+	flags.Bool("form", false, "")
+	flags.Bool("app-verbose", false, "")
 	for line, want := range map[string]string{
 		"shop run --cookie a --name go@h":          "shop run --cookie xxx --name go@h",
 		"shop --cookie=a=b --cookie-file=c":        "shop --cookie=xxx --cookie-file=c",
@@ -27,7 +27,7 @@ func TestSecretArgumentsAreMasked(t *testing.T) {
 		"shop - -- -é --unknown":                   "shop - -- -é --unknown",
 	} {
 		args := strings.Fields(line)
-		require.Equal(t, want, strings.Join(maskSecrets(flags, args), " "))
+		require.Equal(t, want, strings.Join(MaskSecrets(flags, args), " "))
 		require.Equal(t, line, strings.Join(args, " "), "the original is still needed")
 	}
 }

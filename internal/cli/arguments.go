@@ -1,4 +1,4 @@
-package daemon
+package cli
 
 import (
 	"slices"
@@ -6,14 +6,13 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"gonode/internal/cli"
 	"gonode/internal/util/program"
 )
 
 const mask = "xxx"
 
-// maskSecrets returns a copy of a command line without the values of those flags in fs that may hold a secret.
-func maskSecrets(fs *pflag.FlagSet, args []string) []string {
+// MaskSecrets returns a copy of a command line without the values of those flags in fs that may hold a secret.
+func MaskSecrets(fs *pflag.FlagSet, args []string) []string {
 	masked := slices.Clone(args)
 	for i := 1; i < len(args); i++ {
 		flag, valueStart := findFlag(fs, args[i])
@@ -25,7 +24,7 @@ func maskSecrets(fs *pflag.FlagSet, args []string) []string {
 			i++
 		}
 		hasValue := valueStart > 0 || isValueNext && i < len(args)
-		if hasValue && program.IsPrivate(cli.EnvName(flag.Name)) {
+		if hasValue && program.IsPrivate(EnvName(flag.Name)) {
 			masked[i] = args[i][:valueStart] + mask
 		}
 	}
