@@ -28,7 +28,7 @@ host_timeout: never              # time after which a node on an unreachable hos
 setup_time: 7s                   # timeout for each step of connecting, like net_setuptime
 mesh_interval: 5s                # how often to query connected nodes for other members, or never (the default for hidden nodes)
 send_limit: 1MiB                 # amount of data that can be queued for one node before senders block
-no_delay_send: false             # don't ask Erlang nodes to set the socket options delay_send and buffer on busy connections
+keep_peer_buffer: false          # don't enlarge the receive buffer of Erlang nodes on busy connections
 max_frame: 128MiB                # maximum size of a message; the default is lower in a small container
 max_handshakes: 512              # maximum number of concurrent handshakes
 max_calls: 10000                 # maximum number of running calls to exported functions
@@ -37,9 +37,9 @@ drain_time: 25s                  # time in which calls and streams may finish af
 stream_drain_time: 5s            # a shorter time for streams, if they never end by themselves
 stop_time: 10s                   # minimum time that a program's Options.Stop gets after the drain
 event_names: [Elixir.Cluster.Events, cluster_events] # registered names of the event server; [] turns the server off
-permissions: [{nodes: ["ops@*"], functions: ["math:*"]}] # patterns that define which nodes may call which functions. A service
-                                 # stays open to all nodes unless a pattern names it, such as prices:set. Exported functions need
-                                 # a matching pattern, so [] denies all of them
+permissions: [{nodes: ["ops@*"], functions: ["math:*"]}] # patterns that define which nodes may call which functions. Every call
+                                 # to a service or an exported function then needs a matching pattern, such as prices:set, so []
+                                 # denies all calls
 prune: never                     # [live] when to disconnect a node that no strategy finds any more: never, log-only, now, "after
                                  # 30s"
 min_members: 0                   # [live] number of other visible nodes that must be connected before the node is ready; pruning

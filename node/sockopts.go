@@ -12,25 +12,6 @@ import (
 	"gonode/node/internal/process"
 )
 
-// requestDelaySend asks an Erlang node that makes many calls to batch its writes to this node; see Config.NoDelaySend.
-// Without batching, the peer makes a system call for each signal, and each gen_server call sends three signals. The
-// method returns when the peer has responded or the connection has closed. A failure affects only performance.
-//
-// Releases before OTP 24.1.4 can crash if a delayed write fails (OTP-17731), which can happen whenever this node stops.
-// The handshake doesn't reveal patch versions, so only OTP 25 and later are asked. With TLS, the peer already batches its
-// writes.
-func (n *Node) requestDelaySend(c *peers.Conn) {
-	if n.cfg.NoDelaySend || c.TLS || !c.SinceOTP25() {
-		return
-	}
-	var result any
-	err := n.processes.CallFunction(n.ctx, c, process.FunctionCall{
-		Module: "net_kernel", Function: "setopts",
-		Args: etf.List{n.name, etf.List{etf.Tuple{gen.Atom("delay_send"), true}}},
-	}, &result)
-	n.log.Debug("requested delay_send", "peer", string(c.Name), "result", etf.FormatLimit(result, 100), "error", err)
-}
-
 // peerBuffer is the size in bytes that requestBuffer asks for.
 const peerBuffer = 64 << 10
 
@@ -38,12 +19,12 @@ const peerBuffer = 64 << 10
 var programs embed.FS
 
 // requestBuffer asks an Erlang node that receives much data from this node to read it in larger pieces; see
-// Config.NoDelaySend. By default, OTP 27 reads only 1,460 bytes at a time. The method returns when the peer has responded or
+// Config.KeepPeerBuffer. By default, OTP 27 reads only 1,460 bytes at a time. The method returns when the peer has responded or
 // the connection has closed. A failure, as with a Go node, affects only performance.
 //
 // One program both reads and sets the option, because each request waits behind the data that the peer is slow to read.
 func (n *Node) requestBuffer(c *peers.Conn) {
-	if n.cfg.NoDelaySend || !c.SinceOTP25() {
+	if n.cfg.KeepPeerBuffer || !c.SinceOTP25() {
 		return
 	}
 	call := func(ctx context.Context, module, function string, result any, args ...any) error {

@@ -129,8 +129,6 @@ func (c *cluster) startNode(ctx context.Context, driver *beam.Node, name string)
 		return n.Pid(), err
 	case "go":
 		return c.startGo(ctx, filepath.Join(c.dir, "peer"), name)
-	case "goplain":
-		return c.startGo(ctx, filepath.Join(c.dir, "peer"), name, "-no-delay-send")
 	case "gotls":
 		return c.startGo(ctx, filepath.Join(c.dir, "peer"), name, "-tls-optfile", filepath.Join(c.dir, "ssl_dist.conf"))
 	case "loop":

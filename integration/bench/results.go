@@ -27,7 +27,6 @@ var workloads = []workload{
 	{"echo_term", 60, "64 echo 50 maps", "k/s", 0, 0},
 	{"binary_in", 300, "1 MiB binaries in", "MiB/s", 0, 0},
 	{"binary_out", 300, "1 MiB binaries out", "MiB/s", 0, 0},
-	// Calls come last, because they make a Go node request delay_send.
 	{"call_service", 5000, "call of a service", "us", 0, 0},
 	{"call_function", 5000, "call of a function", "us", 0, 0},
 	{"calls", 60, "64 call a function of 50 maps", "k/s", 0, 0},
@@ -85,7 +84,7 @@ func (w workload) runsWith(peer string) bool {
 // ways lists the transports that raiseWorkloads compare: the peer, and its label in the printed table.
 var ways = []struct{ peer, name string }{
 	{"service:go", "Go node, a service"},
-	{"service:goplain", "Go node, a service without `delay_send`"},
+	{"service:godelay", "Go node, a service with `delay_send`"},
 	{"inline:go", "Go node, a service with `Inline`"},
 	{"service:gotls", "Go node, a service with TLS"},
 	{"go", "Go node, an exported function"},
@@ -110,13 +109,14 @@ var ways = []struct{ peer, name string }{
 // comparisons lists the services whose throughput in raiseWorkloads is printed as a multiple of another node's. In each
 // comparison, either both nodes use delay_send or neither does.
 var comparisons = []struct{ row, way, base string }{
-	{"64 callers, 1 map", "service:go", "service:cdelay"},
-	{"64 callers, 1 map", "service:goplain", "service:c"},
-	{"64 callers, 50 maps", "service:go", "service:cdelay"},
+	{"64 callers, 1 map", "service:go", "service:beam"},
+	{"64 callers, 1 map", "service:go", "service:c"},
+	{"64 callers, 1 map", "service:godelay", "service:cdelay"},
+	{"64 callers, 50 maps", "service:go", "service:c"},
 	{"64 callers, 1 map", "service:gotls", "service:beamtls"},
 	{"64 callers, 50 maps", "service:gotls", "service:beamtls"},
-	{"1 caller, 1 map", "inline:go", "service:beamdelay"},
-	{"1 caller, 50 maps", "inline:go", "service:cdelay"},
+	{"1 caller, 1 map", "inline:go", "service:beam"},
+	{"1 caller, 50 maps", "inline:go", "service:c"},
 }
 
 // figure is a single measured value.

@@ -33,12 +33,19 @@ func TestBufferIsRaisedOnlyOnBusyConnections(t *testing.T) {
 		harness.Eval(t, b, "true", bufferAfter+" < 65536", busy.Name(), 0)
 		harness.EvalWithin(t, b, strconv.FormatBool(c.Release >= "25"), bufferAfter+" =:= 65536", busy.Name(), 8)
 
-		off := startSource(t, c, b, "off", func(cfg *node.Config) { cfg.NoDelaySend = true })
+		off := startSource(t, c, b, "off", func(cfg *node.Config) { cfg.KeepPeerBuffer = true })
 		harness.Eval(t, b, "true", bufferAfter+" < 65536", off.Name(), 8)
 
 		tuned := startSource(t, c, b, "tuned")
 		harness.Eval(t, b, "ok", "net_kernel:setopts('%s', [{buffer, 100000}])", tuned.Name())
 		harness.Eval(t, b, "100000", bufferAfter, tuned.Name(), 8)
+
+		// If the Erlang node never responds to the request, calls and shutdown must still work.
+		stuck := startSource(t, c, b, "stuck")
+		harness.Eval(t, b, "ok", "sys:suspend(net_kernel)")
+		harness.Eval(t, b, "8", "length([erpc:call('%s', calc, mebibyte, []) || _ <- lists:seq(1, 8)])", stuck.Name())
+		harness.Shutdown(t, stuck)
+		harness.Eval(t, b, "ok", "sys:resume(net_kernel)")
 		harness.RequireQuiet(t, b)
 	})
 }

@@ -32,7 +32,6 @@ func main() {
 	flag.StringVar(&cfg.Name, "name", "go@127.0.0.1", "full name of the node")
 	flag.StringVar(&cfg.Cookie, "cookie", "", "cookie")
 	flag.StringVar(&cfg.TLS.OptFile, "tls-optfile", "", "use TLS with the options in this `file`")
-	flag.BoolVar(&cfg.NoDelaySend, "no-delay-send", false, "don't ask callers to batch their writes")
 	profile := flag.String("cpuprofile", "", "write a CPU profile to this `file`")
 	onlyLoop := flag.Bool("loop", false, "don't run a node; see listenLoop")
 	isPort := flag.Bool("port", false, "don't run a node; see servePort")

@@ -10,25 +10,23 @@ import (
 	"gonode/dist"
 )
 
-// A connection is busy once it has carried busyCalls calls from the peer, or busyBytes bytes to the peer, within busyTime.
+// A connection is busy once it has carried busyBytes bytes to the peer within busyTime.
 const (
-	busyCalls = 100
 	busyBytes = 1 << 20
 	busyTime  = time.Second
 )
 
-// rate detects when a connection becomes busy. It counts calls or bytes in groups, and times each group.
+// rate detects when a connection becomes busy. It counts bytes in groups, and times each group.
 type rate struct {
 	busy atomic.Bool
-	used atomic.Bool // see Conn.NoteCall
 
 	mu    sync.Mutex
 	count int       // size of the current group
 	began time.Time // when the group began
 }
 
-// add counts n calls or bytes. It returns true once, for the first group that reaches limit within busyTime.
-func (r *rate) add(n, limit int) bool {
+// add counts n bytes. It returns true once, for the first group that reaches busyBytes within busyTime.
+func (r *rate) add(n int) bool {
 	if r.busy.Load() {
 		return false
 	}
@@ -38,7 +36,7 @@ func (r *rate) add(n, limit int) bool {
 		r.began = time.Now()
 	}
 	r.count += n
-	if r.count < limit {
+	if r.count < busyBytes {
 		return false
 	}
 	r.count = 0
@@ -49,27 +47,15 @@ func (r *rate) add(n, limit int) bool {
 	return !wasBusy
 }
 
-// CountCall records that the peer has called a service or an exported function; see Config.Busy. It doesn't block. c may
-// be nil.
-func (c *Conn) CountCall() {
-	if c == nil || c.isSelf {
-		return
-	}
-	c.NoteCall()
-	if becameBusy := c.calls.add(1, busyCalls); becameBusy {
-		c.startHook(c.Peer.peers.cfg.Busy)
-	}
-}
-
-// NoteCall makes the next TakeCalled return true. CountCall does so too.
+// NoteCall records that the peer has called a process or an exported function. It doesn't block. c may be nil.
 func (c *Conn) NoteCall() {
-	if !c.calls.used.Load() { // a load is cheaper than a store
-		c.calls.used.Store(true)
+	if c != nil && !c.called.Load() { // a load is cheaper than a store
+		c.called.Store(true)
 	}
 }
 
-// TakeCalled reports whether the peer has called this node since the last TakeCalled.
-func (c *Conn) TakeCalled() bool { return c.calls.used.Swap(false) }
+// TakeCalled reports whether NoteCall was called since the last TakeCalled.
+func (c *Conn) TakeCalled() bool { return c.called.Swap(false) }
 
 // All returns the dependents, in no particular order.
 func (ds *Dependents) All() []Dependent {
@@ -83,7 +69,7 @@ func (c *Conn) countWrite(n int, large bool) {
 	if !large && c.prefersSmallBuffer() {
 		return
 	}
-	if becameBusy := c.written.add(n, busyBytes); becameBusy {
+	if becameBusy := c.written.add(n); becameBusy {
 		c.startHook(c.Peer.peers.cfg.SendsMuch)
 	}
 }

@@ -31,7 +31,7 @@ import (
 	"gonode/internal/util/syserr"
 )
 
-// Config configures Peers. All fields but TLS, Greeting, Busy and SendsMuch are required.
+// Config configures Peers. All fields but TLS, Greeting and SendsMuch are required.
 type Config struct {
 	Self          dist.Hello    // describes this node in handshakes
 	Cookie        string        // the secret shared with all peers
@@ -51,11 +51,8 @@ type Config struct {
 	// Greeting is sent to every visible peer before any other signal.
 	Greeting *dist.Signal
 
-	// Busy is called once, in a new goroutine, for a connection that carries many calls; see Conn.CountCall. It must
-	// return when the connection ends.
-	Busy func(*Conn)
-
-	// SendsMuch is like Busy, for a connection on which this node sends much data.
+	// SendsMuch is called once, in a new goroutine, for a connection on which this node sends much data. It must return
+	// when the connection ends.
 	SendsMuch func(*Conn)
 
 	// Dial opens a connection to a peer and calls shake, which runs the handshake. If that fails, Dial closes the

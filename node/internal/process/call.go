@@ -151,10 +151,8 @@ func (in *Inbound) OnLost(f func()) {
 	}
 }
 
-// Measure starts timing a call to a service, and counts it toward its connection's call rate. When the call ends, its
-// result and duration are recorded in m.
+// Measure starts timing a call to a service. When the call ends, its result and duration are recorded in m.
 func (in *Inbound) Measure(m *Meter) {
-	in.Conn.CountCall()
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if in.ended {

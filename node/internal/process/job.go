@@ -266,11 +266,11 @@ func (j *Job) Function() string {
 	return ""
 }
 
-// SetFunction records the name of the exported function that the Job runs, and counts the call for its connection.
+// SetFunction records the name of the exported function that the Job runs, and notes the call on its connection.
 // *name must not be modified afterwards.
 func (j *Job) SetFunction(name *string) {
 	j.function.Store(name)
-	j.conn.CountCall()
+	j.conn.NoteCall()
 }
 
 // OnMessage passes the Job's messages to f instead of dropping them. f must not block.

@@ -328,7 +328,7 @@ func (s *stream) Call(in *process.Inbound) {
 
 // Deliver implements process.Target.
 func (s *stream) Deliver(m process.Message) error {
-	m.Conn.CountCall() // count items as calls: a peer that makes many calls is asked to batch its writes
+	m.Conn.NoteCall() // a peer that uses a stream counts as a caller; see process.Table.Serves
 	s.mu.Lock()
 	defer s.unlock()
 	if !s.core.flow.receive(m) {
