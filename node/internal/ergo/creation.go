@@ -1,7 +1,6 @@
 package ergo
 
 import (
-	"reflect"
 	"time"
 
 	"ergo.services/ergo/gen"
@@ -27,15 +26,6 @@ func setCreation(node Node, creation uint32) {
 	corePID.Creation = int64(creation)
 	// The creation is now the same in Go and on the wire, so it doesn't show how the ID of a pid is laid out.
 	localruns.Add(localruns.Run{Node: string(node.Name()), Creation: int64(creation)})
-}
-
-// fieldOf returns the address of a field of Ergo's node, or nil if there is no such field of type T.
-func fieldOf[T any](node Node, name string) *T {
-	field := reflect.Indirect(reflect.ValueOf(node)).FieldByName(name)
-	if !field.CanAddr() || field.Type() != reflect.TypeFor[T]() {
-		return nil
-	}
-	return (*T)(field.Addr().UnsafePointer())
 }
 
 // Uptime implements gen.Node. Ergo would compute it from the creation.

@@ -23,6 +23,7 @@
 //   - an option to supply a transport, instead of the loopback dial (dial.go);
 //   - an option to disable its signal handler, instead of ending the goroutine that starts it (Start);
 //   - an option to set the creation, instead of writing its fields (creation.go);
+//   - references that don't repeat, instead of replacing its aliases (alias.go);
 //   - a lock in its cron, which races with its own timer (cron.go);
 //   - waiting for Terminate when the node stops (stop.go);
 //   - freeing the name of a process before reporting its exit (names.go);
