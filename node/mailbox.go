@@ -20,8 +20,8 @@ import (
 // Like an Erlang process, a mailbox passes on the trace token (seq_trace) of the last message that it
 // received.
 //
-// A mailbox holds up to about a million unread messages, or 256 MiB (less if the memory limit is low). When it is full,
-// messages are dropped and counted in [Stats], and callers receive {error, overloaded}. Down messages, and Exit
+// A mailbox holds up to 256 MiB of unread messages (less if the memory limit is low). When it is full, messages are
+// dropped, logged and counted in [Stats], and callers receive {error, overloaded}. Down messages, and Exit
 // messages from links, are never dropped.
 type Mailbox struct {
 	node  *Node
@@ -83,10 +83,10 @@ type item struct {
 	trace *process.Trace
 }
 
-// Limits of a Mailbox.
+// Sizes in bytes.
 const (
-	maxMailbox = 1 << 20
-	maxUnread  = 256 << 20 // bytes; see Config.maxUnread
+	maxUnread    = 256 << 20 // see Config.maxUnread
+	itemOverhead = 64        // what an item takes besides its body
 )
 
 // Mailbox starts a new mailbox and registers it under name, unless name is empty. If the name is already in
@@ -200,7 +200,7 @@ func (m *Mailbox) put(msg Message, trace *process.Trace, always bool) error {
 	if r, ok := term.(*Request); ok {
 		term = r.Body
 	}
-	size := process.SizeOf(term)
+	size := itemOverhead + process.SizeOf(term)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !always && !m.hasRoom(size) {
@@ -219,9 +219,6 @@ func (m *Mailbox) put(msg Message, trace *process.Trace, always bool) error {
 
 // hasRoom reports whether a message of the given size fits. An empty mailbox takes any size. The caller holds mu.
 func (m *Mailbox) hasRoom(size int) bool {
-	if len(m.items) >= m.node.cfg.maxMailbox {
-		return false
-	}
 	return len(m.items) == 0 || m.size+size <= m.node.cfg.maxUnread
 }
 
@@ -237,7 +234,7 @@ func (t mailboxTarget) Deliver(m process.Message) error {
 
 func (t mailboxTarget) Call(in *process.Inbound) {
 	if err := t.box.put(Message{From: in.From, Body: &Request{Body: in.Request, call: in}}, in.Trace, false); err != nil {
-		t.box.node.processes.CountDropped(err)
+		t.box.node.processes.CountDropped(t.box.pid, err)
 		in.Post(process.Overloaded)
 	}
 }
@@ -245,7 +242,7 @@ func (t mailboxTarget) Call(in *process.Inbound) {
 func (t mailboxTarget) Exit(e process.Exit) error {
 	message := Message{From: e.From, Body: Exit{From: e.From, Reason: e.Reason}}
 	err := t.box.put(message, nil, e.Linked)
-	t.box.node.processes.CountDropped(err)
+	t.box.node.processes.CountDropped(t.box.pid, err)
 	return nil
 }
 

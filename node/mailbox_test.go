@@ -13,6 +13,7 @@ import (
 
 	"gonode/etf"
 	"gonode/internal/testkit/freeport"
+	"gonode/node/internal/process"
 )
 
 func TestMailboxesExchangeMessagesInOrder(t *testing.T) {
@@ -87,8 +88,9 @@ func TestMailboxTrapsExitSignalsExceptKill(t *testing.T) {
 
 // Dropped messages are counted, and the mailbox accepts messages again after some have been read.
 func TestFullMailboxDropsMessages(t *testing.T) {
-	const limit, more = 1000, 10
-	a := start(t, "a@127.0.0.1", freeport.Get(), func(c *Config) { c.maxMailbox, c.maxUnread = limit, 1<<20 })
+	const size, more = 1 << 20, 10
+	limit := size / (itemOverhead + process.SizeOf(int64(0)))
+	a := start(t, "a@127.0.0.1", freeport.Get(), func(c *Config) { c.maxUnread = size })
 	x, y := mailbox(t, a, ""), mailbox(t, a, "")
 	for i := range limit + more {
 		require.NoError(t, x.Send(t.Context(), y.PID(), i))

@@ -196,8 +196,7 @@ func TestClosedSubscriptionReportsWhyItWasClosed(t *testing.T) {
 	require.Error(t, ps.Subscribe(t.Context(), "x").Err())
 }
 
-// TestSlowReaderLosesOldestMessages shows that the oldest messages are dropped when the buffer exceeds its count or
-// size limit.
+// TestSlowReaderLosesOldestMessages shows that the oldest messages are dropped when the buffer exceeds its size limit.
 func TestSlowReaderLosesOldestMessages(t *testing.T) {
 	raw := func(v any) (r etf.Raw) {
 		require.NoError(t, etf.Convert(v, &r))
@@ -205,11 +204,11 @@ func TestSlowReaderLosesOldestMessages(t *testing.T) {
 	}
 	ps := newPubSub(nil, "MyApp.PubSub")
 	many, large := newSubscription(ps, "x"), newSubscription(ps, "x")
-	for i := range maxQueue + 3 {
+	for i := range 100_000 {
 		many.push(newMessage("x", raw(i)))
 	}
-	require.EqualValues(t, 3, many.Dropped())
-	requireNext(t, "3", many)
+	require.Zero(t, many.Dropped())
+	requireNext(t, "0", many)
 
 	for range 5 {
 		large.push(newMessage("x", raw(make([]byte, maxQueueSize/4))))

@@ -12,6 +12,7 @@ import (
 	"ergo.services/ergo/gen"
 
 	"gonode/etf"
+	"gonode/internal/util/memory"
 )
 
 // PubSub represents an application's Phoenix.PubSub. Its methods are safe for concurrent use.
@@ -24,6 +25,8 @@ type PubSub struct {
 	name    string
 	adapter string // the registered name of the first worker, and the prefix of the other workers' names
 
+	queueSize int // the limit on the queue of each subscription, in bytes
+
 	mu       sync.Mutex
 	topics   map[string]map[*Subscription]struct{}
 	workers  map[gen.Atom]struct{}          // this node's workers, by group; empty before the first subscription
@@ -35,13 +38,14 @@ type PubSub struct {
 func newPubSub(app *App, name string) *PubSub {
 	name = strings.TrimPrefix(name, "Elixir.")
 	return &PubSub{
-		app:      app,
-		name:     name,
-		adapter:  string(module(name)) + ".Adapter",
-		topics:   make(map[string]map[*Subscription]struct{}),
-		workers:  make(map[gen.Atom]struct{}),
-		events:   make(map[gen.PID]gen.Atom),
-		defaults: make(map[gen.PID]*defaultDispatcher),
+		app:       app,
+		queueSize: memory.Part(4, maxQueueSize),
+		name:      name,
+		adapter:   string(module(name)) + ".Adapter",
+		topics:    make(map[string]map[*Subscription]struct{}),
+		workers:   make(map[gen.Atom]struct{}),
+		events:    make(map[gen.PID]gen.Atom),
+		defaults:  make(map[gen.PID]*defaultDispatcher),
 	}
 }
 

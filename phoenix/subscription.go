@@ -50,8 +50,8 @@ func (m Message) String() string {
 // A Subscription receives the messages of one topic. It is created by [PubSub.Subscribe], and is usually read by a
 // single goroutine. If several goroutines read it, each message is delivered to one of them.
 //
-// A subscription buffers up to 10,000 unread messages or 64 MiB. Beyond that, the oldest messages are dropped, so a
-// slow reader does not block senders or other subscribers.
+// A subscription buffers up to 64 MiB of unread messages, or a quarter of the memory limit if that is less. Beyond that, the
+// oldest messages are dropped and a warning is logged, so a slow reader does not block senders or other subscribers.
 type Subscription struct {
 	ps    *PubSub
 	topic string
@@ -62,14 +62,18 @@ type Subscription struct {
 	size    int           // total size of the queued messages
 	more    chan struct{} // closed when the queue or err changes, and then replaced
 	dropped uint64
+	lagging bool // messages have been dropped since the queue was last empty
 	err     error
 }
 
-// Limits on a Subscription's queue, in messages and in bytes.
-const (
-	maxQueue     = 10_000
-	maxQueueSize = 64 << 20
-)
+// maxQueueSize is the limit on a Subscription's queue in bytes, unless memory is scarce.
+const maxQueueSize = 64 << 20
+
+// size returns the approximate number of bytes that m takes in a queue.
+func (m Message) size() int {
+	const overhead = 200 // the Message, and the rest of the broadcast
+	return overhead + m.body.Size()
+}
 
 func newSubscription(ps *PubSub, topic string) *Subscription {
 	return &Subscription{ps: ps, topic: topic, more: make(chan struct{})}
@@ -146,28 +150,32 @@ func (s *Subscription) end(err error) {
 	s.wake()
 }
 
-// push adds a message. It never blocks.
-func (s *Subscription) push(m Message) {
+// push adds a message. It never blocks. It reports whether the subscription has begun to drop messages, which it does
+// only once until the reader has caught up.
+func (s *Subscription) push(m Message) (overflowed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.err != nil {
-		return
+		return false
 	}
+	if len(s.queue) == 0 {
+		s.lagging = false
+	}
+	wasLagging := s.lagging
 	s.queue = append(s.queue, m)
-	s.size += m.body.Size()
+	s.size += m.size()
 	for s.isOverfull() {
 		s.shift()
 		s.dropped++
+		s.lagging = true
 	}
 	s.wake()
+	return s.lagging && !wasLagging
 }
 
-// isOverfull reports whether the queue exceeds a limit. A single message may have any size.
+// isOverfull reports whether the queue exceeds its limit. A single message may have any size.
 func (s *Subscription) isOverfull() bool {
-	if len(s.queue) <= 1 {
-		return false
-	}
-	return len(s.queue) > maxQueue || s.size > maxQueueSize
+	return len(s.queue) > 1 && s.size > s.ps.queueSize
 }
 
 // The methods below are called with the lock held.
@@ -178,7 +186,7 @@ func (s *Subscription) shift() (m Message) {
 		m = s.queue[0]
 		s.queue[0] = Message{}
 		s.queue = s.queue[1:]
-		s.size -= m.body.Size()
+		s.size -= m.size()
 	}
 	return m
 }

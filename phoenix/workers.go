@@ -79,16 +79,29 @@ func (ps *PubSub) join(group gen.Atom) error {
 	return nil
 }
 
-// deliver queues a message for every subscription to its topic. It never blocks.
+// deliver handles a broadcast that a worker has received.
 func (ps *PubSub) deliver(_ context.Context, f forward[etf.Raw]) {
+	if overflowed := ps.push(f); overflowed {
+		ps.app.node.Logger().Warn("broadcasts dropped because a subscriber is too slow", "topic", f.Topic)
+	}
+}
+
+// push queues a message for every subscription to its topic, and reports whether one of them has begun to drop messages.
+// It never blocks.
+func (ps *PubSub) push(f forward[etf.Raw]) (overflowed bool) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
-	if subscriptions := ps.topics[f.Topic]; len(subscriptions) > 0 {
-		m := newMessage(f.Topic, f.Message)
-		for s := range subscriptions {
-			s.push(m)
+	subscriptions := ps.topics[f.Topic]
+	if len(subscriptions) == 0 {
+		return false
+	}
+	m := newMessage(f.Topic, f.Message)
+	for s := range subscriptions {
+		if s.push(m) {
+			overflowed = true
 		}
 	}
+	return overflowed
 }
 
 // ignores reports whether this node's workers would discard a message to a topic. If ps has none, they belong to a PubSub

@@ -75,7 +75,7 @@ func (r actors) failIfUndelivered(in *process.Inbound, err error) {
 	switch {
 	case err == nil:
 	case errors.Is(err, gen.ErrProcessMailboxFull):
-		r.table.CountDropped(err)
+		r.table.CountDropped(in.To, err)
 		in.Post(process.Overloaded)
 	default:
 		in.Drop(err)
@@ -97,7 +97,7 @@ func (r actors) Exit(e process.Exit) error {
 	if e.Reason == gen.TerminateReasonNormal {
 		m.Type = gen.MailboxMessageTypeRegular
 	}
-	r.table.CountDropped(r.exitWatcher.Forward(e.To, m, gen.MessagePriorityNormal))
+	r.table.CountDropped(e.To, r.exitWatcher.Forward(e.To, m, gen.MessagePriorityNormal))
 	return nil
 }
 

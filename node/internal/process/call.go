@@ -177,7 +177,7 @@ func (in *Inbound) MeasureLater() (end func(CallResult)) {
 // be delivered, err gives the cause, and the call is counted as a dropped message. Otherwise, err is nil.
 func (in *Inbound) Drop(err error) {
 	if err != nil {
-		in.table.CountDropped(err)
+		in.table.CountDropped(in.To, err)
 		if in.monitor != nil {
 			in.monitor.called.Store(false)
 		}

@@ -122,10 +122,10 @@ func (t *Table) deliverReply(c *peers.Conn, sig *dist.Signal) error {
 func (t *Table) deliverMessage(m Message) {
 	if err := t.decode(m.To, &m.Body, m.Conn); err != nil {
 		t.cfg.Logger.Warn("message dropped", "process", t.label(m.To), "from", etf.Format(m.From), "error", err)
-		t.CountDropped(err)
+		t.CountDropped(m.To, err)
 		return
 	}
-	t.CountDropped(t.target(m.To, m.Name).Deliver(m))
+	t.CountDropped(m.To, t.target(m.To, m.Name).Deliver(m))
 }
 
 // refuseEventCall fails a gen_event call with notsup, because a service is not an event manager. It returns false if
@@ -174,20 +174,9 @@ func (t *Table) Convert(receiver gen.PID, value *any) error {
 	return err
 }
 
-// CountDropped counts a message that could not be delivered because of err. It does nothing if err is nil.
-func (t *Table) CountDropped(err error) {
-	switch {
-	case err == nil:
-	case errors.Is(err, gen.ErrProcessMailboxFull):
-		t.Counters.MailboxFull.Add(1)
-	default:
-		t.Counters.Undelivered.Add(1)
-	}
-}
-
 // Send delivers a Go value to a local process without converting it.
 func (t *Table) Send(from, to gen.PID, message any) {
-	t.CountDropped(t.target(to, "").Deliver(Message{From: from, To: to, Body: message}))
+	t.CountDropped(to, t.target(to, "").Deliver(Message{From: from, To: to, Body: message}))
 }
 
 // Exit delivers an exit signal to a local process.

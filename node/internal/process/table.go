@@ -36,6 +36,7 @@ type Table struct {
 	self   gen.PID
 	system System
 	refs   refMaker
+	full   fullQueues
 
 	mu      sync.RWMutex
 	targets map[gen.PID]entry

@@ -19,8 +19,8 @@ import (
 	"gonode/node/internal/process"
 )
 
-// maxServiceInbox is the number of messages that can wait for a service.
-const maxServiceInbox = 100_000
+// messageOverhead is the approximate number of bytes that a queued message takes besides its body.
+const messageOverhead = 400
 
 // serviceProcess is a running service. It runs calls and messages in the order that its schedule decides. Each one is
 // decoded by the goroutine that runs it.
@@ -110,14 +110,14 @@ func (s *serviceProcess) startWorkers() {
 	s.schedule.refused = nil
 }
 
-// reject replies to a call with {error, overloaded}. For a message, it only counts the drop.
+// reject replies to a call with {error, overloaded}. For a message, it only reports the drop.
 func (s *serviceProcess) reject(t *task) {
 	if t.system != nil {
 		go t.system() // runs out of order rather than being lost; exits when the service stops, at the latest
 		return
 	}
 	if t.call == nil {
-		s.registry.cfg.Processes.CountDropped(gen.ErrProcessMailboxFull)
+		s.registry.cfg.Processes.CountDropped(s.pid, gen.ErrProcessMailboxFull)
 		return
 	}
 	s.registry.rejected.Add(1)
@@ -412,7 +412,7 @@ func (s serviceTarget) Deliver(m process.Message) error {
 		s.warnOfDropped(&m)
 		return gen.ErrProcessUnknown
 	}
-	if !s.accept(&task{message: &m, size: process.SizeOf(m.Body)}) {
+	if !s.accept(&task{message: &m, size: messageOverhead + process.SizeOf(m.Body)}) {
 		return gen.ErrProcessMailboxFull
 	}
 	return nil

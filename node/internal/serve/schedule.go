@@ -195,7 +195,7 @@ func (s *schedule) hasRoom(t *task) bool {
 		return false
 	}
 	if t.call == nil {
-		return s.inbox.messages < maxServiceInbox
+		return true
 	}
 	p := s.poolOf(t)
 	running := p.running - p.closing
@@ -306,13 +306,11 @@ func (s *schedule) done(t *task) {
 	}
 }
 
-// setAside queues a task in its node's lane. It returns false if the lane has too many tasks or too many bytes. The byte
+// setAside queues a task in its node's lane. It returns false if the lane has too many calls or too many bytes. The byte
 // limit is the part of maxMemory that no lane is using yet, so a single lane can fill only about half of maxMemory.
 func (s *schedule) setAside(l *lane, t *task) bool {
 	switch {
 	case t.call != nil && l.calls >= s.workers+s.queue:
-		return false
-	case t.call == nil && l.messages >= maxServiceInbox:
 		return false
 	case l.size > 0 && l.size+t.size > s.maxMemory-s.laneBytes:
 		return false

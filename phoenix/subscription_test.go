@@ -1,0 +1,35 @@
+package phoenix
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"gonode/etf"
+	"gonode/node"
+	"gonode/node/nodetest"
+)
+
+func TestDroppedBroadcastsAreLoggedOnceUntilTheReaderCatchesUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		n, _ := nodetest.Pair(t, func(cfg *node.Config) { cfg.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
+		ps := newPubSub(open(t, n), "MyApp.PubSub")
+		ps.queueSize = 1 // room for one message
+		sub := ps.Subscribe(t.Context(), "room")
+		synctest.Wait()
+		for round := range 2 {
+			for range 5 {
+				ps.deliver(t.Context(), forward[etf.Raw]{Topic: "room"})
+			}
+			synctest.Wait()
+			require.Equal(t, round+1, strings.Count(log.String(), `too slow" topic=room`))
+			_, err := sub.Next(t.Context())
+			require.NoError(t, err)
+		}
+		require.EqualValues(t, 8, sub.Dropped())
+	})
+}
