@@ -24,6 +24,10 @@ type Config struct {
 	// data arrives, not when the length is announced.
 	MaxFrame int
 
+	// MaxDecoded limits the memory that a received message may take when it is decoded; see etf.Decoder.MaxMemory. A message
+	// that exceeds it is delivered as an etf.Raw, whose Unmarshal method returns an error. If zero, there is no such limit.
+	MaxDecoded int
+
 	// TickTime is how long the peer may be silent, like OTP's net_ticktime. The default is 60 seconds, and both nodes
 	// should use about the same value. The connection is closed once no data has been received for TickTime, or up
 	// to an eighth longer. A tick is sent in each quarter of TickTime in which no other data was sent. If negative, no

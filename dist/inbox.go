@@ -45,7 +45,7 @@ func newInbox(r Result, cfg Config) *inbox {
 		flags: r.Flags,
 		peer:  r.Peer.Name,
 		raw:   cfg.Raw,
-		terms: etf.Decoder{Local: cfg.Local},
+		terms: etf.Decoder{Local: cfg.Local, MaxMemory: cfg.MaxDecoded},
 		frags: fragments{cfg: cfg, seqs: make(map[uint64]*sequence)},
 	}
 }

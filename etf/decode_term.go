@@ -44,7 +44,7 @@ func (r *Reader) tuple(n uint32) any {
 		r.fail("tuple of %d elements, more than Erlang allows", n)
 		return nil
 	}
-	if !r.open("tuple", uint64(n), 0) {
+	if !r.openTerms("tuple", uint64(n), 0) {
 		return nil
 	}
 	t := make(Tuple, n)
@@ -70,7 +70,7 @@ func (r *Reader) list(tag byte) any {
 			return l
 		case tagString: // integers from 0 to 255, each in one byte
 			n := uint64(r.in.Uint16())
-			if !r.open("string", n, 0) {
+			if !r.openTerms("string", n, 0) {
 				return nil
 			}
 			chars := r.in.Bytes(int(n))
@@ -87,7 +87,7 @@ func (r *Reader) list(tag byte) any {
 			tag = tagNil
 		case tagList:
 			n := uint64(r.in.Uint32())
-			if !r.open("list", n, 1) {
+			if !r.openTerms("list", n, 1) {
 				return nil
 			}
 			if l == nil {
@@ -117,7 +117,7 @@ func (r *Reader) list(tag byte) any {
 
 func (r *Reader) mapTerm() any {
 	n := uint64(r.in.Uint32())
-	if !r.open("map", 2*n, 0) {
+	if !r.openTerms("map", 2*n, 0) {
 		return nil
 	}
 	m := make(Map, n)
@@ -139,7 +139,7 @@ func (r *Reader) record() any {
 		r.failAt(r.in.Offset()-1, "native record with unknown flags %#x", flags)
 	}
 	rec := Record{Exported: flags == 1, Module: r.Atom(), Name: r.Atom()}
-	if !r.open("native record", 2*n, 0) {
+	if !r.openTerms("native record", 2*n, 0) {
 		return nil
 	}
 	rec.Fields = make([]Field, n)

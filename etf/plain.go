@@ -100,7 +100,9 @@ func plainKey(key any) string {
 
 // decodePlain decodes into the interface v.
 func decodePlain(r *Reader, v reflect.Value) error {
-	term := r.Term()
+	before := r.memory
+	term := r.keptTerm()
+	r.reserve(1, uintptr(r.memory-before)) // Plain makes a copy
 	if r.in.Err() != nil {
 		return nil
 	}

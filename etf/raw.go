@@ -77,7 +77,7 @@ func (d *Decoder) Raw(b []byte) Raw {
 // forRaw returns a Decoder with the settings of d, for Raws of up to size bytes. That Decoder copies small binaries, so that
 // holding on to one doesn't keep the whole Raw in memory.
 func (d *Decoder) forRaw(size int) *Decoder {
-	return &Decoder{Local: d.Local, Atoms: slices.Clone(d.Atoms), AliasFrom: size/4 + 1, immutable: true}
+	return &Decoder{Local: d.Local, Atoms: slices.Clone(d.Atoms), AliasFrom: size/4 + 1, MaxMemory: d.MaxMemory, immutable: true}
 }
 
 type scratchBuffer [32 << 10]byte
