@@ -15,10 +15,9 @@ import (
 
 // A Permission allows a set of nodes to call a set of exported functions and service functions.
 //
-// A service is open to every node until some permission mentions it, as "prices:set" and "prices:*" mention
-// the service prices. From then on, all functions of that service require a permission. Patterns that begin
-// with * do not count as mentioning a service. For a service with a single function, such as one started by
-// [Serve], use a pattern like "greeter:*".
+// Once Config.Permissions is set, every call, cast and message to a service needs a permission, and so does every call to
+// an exported function. For a service with a single function, such as one started by [Serve], use a pattern like
+// "greeter:*". The same pattern allows the plain messages that [OnMessage] handles. Phoenix broadcasts need no permission.
 //
 // Calls from the node to itself need no permission. If a process forwards the call of a process on another node, the node
 // that forwards the call needs the permission.
@@ -57,15 +56,14 @@ func matches(pattern, s string) bool {
 
 // checkServicePermission returns an error if the caller has no permission to call the service function.
 func (n *Node) checkServicePermission(call serve.CallInfo) error {
+	if n.cfg.Permissions == nil || call.Unrestricted {
+		return nil
+	}
 	peer := call.From.Node
 	if call.Conn != nil {
 		peer = call.Conn.Name
 	}
-	if n.cfg.Permissions == nil || peer == n.name {
-		return nil
-	}
-	function := functionName(call.Name)
-	if !n.needsPermission(function) || n.hasPermission(peer, function) {
+	if peer == n.name || n.hasPermission(peer, functionName(call.Name)) {
 		return nil
 	}
 	return serve.Refuse("not_allowed", "%s has no permission to call %s", string(peer), call.Name)
@@ -79,23 +77,8 @@ func functionName(name string) string {
 	return name + ":"
 }
 
-// needsPermission reports whether a permission mentions the function's service. Patterns that begin with *
-// don't count: they are meant for exported functions, and would otherwise restrict every service.
-func (n *Node) needsPermission(function string) bool {
-	service, _, _ := strings.Cut(function, ":")
-	for _, p := range n.cfg.Permissions {
-		for _, pattern := range p.Functions {
-			named, _, _ := strings.Cut(pattern, ":")
-			if !strings.HasPrefix(pattern, "*") && matches(named, service) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// CheckPermissions reports misspelled function patterns in permissions, which could leave a service open to
-// every node. Call it after the program has exported its functions and started its services; package daemon
+// CheckPermissions reports misspelled function patterns in permissions, which would lock out the intended
+// callers. Call it after the program has exported its functions and started its services; package daemon
 // does this automatically.
 //
 // A pattern counts as misspelled if it matches no function but is a small typo away from a function that no

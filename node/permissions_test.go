@@ -34,7 +34,7 @@ func TestPermissionsMatchNodesAndFunctions(t *testing.T) {
 	}
 }
 
-func TestPermissionRestrictsTheServiceItNames(t *testing.T) {
+func TestEveryServiceNeedsAPermission(t *testing.T) {
 	t.Parallel()
 	port := freeport.Get()
 	shop := start(t, "shop@127.0.0.1", port, func(cfg *Config) {
@@ -48,7 +48,7 @@ func TestPermissionRestrictsTheServiceItNames(t *testing.T) {
 	greet := func(context.Context, string) (string, error) { return "hello", nil }
 	message := func(_ context.Context, from string) { greeted <- from }
 	require.NoError(t, Serve(shop, "greeter", greet, OnMessage(message)))
-	require.NoError(t, Serve(shop, "open", greet))
+	require.NoError(t, Serve(shop, "unnamed", greet))
 	nothing := func() {}
 	require.NoError(t, ServeMethods(shop, "prices", Methods{"set": nothing, "get": nothing, "audit": nothing}))
 
@@ -60,7 +60,7 @@ func TestPermissionRestrictsTheServiceItNames(t *testing.T) {
 		{"prices", "set", "{error,{not_allowed,<<\"guest@127.0.0.1 has no permission to call prices:set\">>}}"},
 		{"prices", "audit", "{error,{not_allowed,<<\"guest@127.0.0.1 has no permission to call prices:audit\">>}}"},
 		{"greeter", "x", "{error,{not_allowed,<<\"guest@127.0.0.1 has no permission to call greeter\">>}}"},
-		{"open", "x", "{ok,<<\"hello\">>}"},
+		{"unnamed", "x", "{error,{not_allowed,<<\"guest@127.0.0.1 has no permission to call unnamed\">>}}"},
 	} {
 		var reply any
 		to := gen.ProcessID{Name: gen.Atom(c.service), Node: shop.name}
@@ -69,14 +69,27 @@ func TestPermissionRestrictsTheServiceItNames(t *testing.T) {
 		require.NoError(t, shop.Call(testContext(t), to, gen.Atom(c.request), &reply))
 		require.NotContains(t, etf.Format(reply), "error", "the node itself may call everything")
 		require.NoError(t, admin.Call(testContext(t), to, gen.Atom(c.request), &reply))
-		require.Equal(t, c.request == "audit", etf.Format(reply) != "ok" && c.service == "prices", c.request)
+		require.Equal(t, c.request == "audit" || c.service == "unnamed", strings.Contains(etf.Format(reply), "not_allowed"), c.request)
 	}
 	to := gen.ProcessID{Name: "greeter", Node: shop.name}
 	require.NoError(t, guest.Send(testContext(t), to, "guest"))
 	roundTrip(t, guest, shop)
 	require.NoError(t, admin.Send(testContext(t), to, "admin"))
 	require.Equal(t, "admin", receive(t, greeted))
+}
 
+func TestServiceNeedsNoPermissionForItsOwnMonitors(t *testing.T) {
+	t.Parallel()
+	a, b := twoNodes(t, func(cfg *Config) { cfg.Permissions = []Permission{} })
+	messages := make(chan any, 1)
+	var watcher gen.PID
+	require.NoError(t, ServeMethods(a, "watcher", Methods{"get": func() {}},
+		OnMessage(func(_ context.Context, down any) { messages <- down }), OnStart(func(pid gen.PID) { watcher = pid })))
+	box := mailbox(t, b, "")
+	_, err := a.Monitor(testContext(t), watcher, pidSeenBy(a, box))
+	require.NoError(t, err)
+	box.Close()
+	receive(t, messages)
 }
 
 // A pattern is an error only if it is a small typo away from a function that no permission covers.

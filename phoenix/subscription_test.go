@@ -33,3 +33,14 @@ func TestDroppedBroadcastsAreLoggedOnceUntilTheReaderCatchesUp(t *testing.T) {
 		require.EqualValues(t, 8, sub.Dropped())
 	})
 }
+
+func TestBroadcastsNeedNoPermission(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, peer := nodetest.Pair(t, func(cfg *node.Config) { cfg.Permissions = []node.Permission{} })
+		sub := newPubSub(open(t, n), "MyApp.PubSub").Subscribe(t.Context(), "room")
+		sender := newPubSub(open(t, peer.Node), "MyApp.PubSub")
+		synctest.Wait()
+		require.NoError(t, sender.Broadcast(t.Context(), "room", 7))
+		requireNext(t, "7", sub)
+	})
+}

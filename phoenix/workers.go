@@ -8,6 +8,7 @@ import (
 	"ergo.services/ergo/gen"
 
 	"gonode/etf"
+	"gonode/internal/util/private"
 	"gonode/node"
 )
 
@@ -65,7 +66,7 @@ func (ps *PubSub) join(group gen.Atom) error {
 	refuse := func(context.Context, etf.Raw) (any, error) {
 		return nil, errors.New("PubSub workers don't answer calls")
 	}
-	if err := node.Serve(n, string(group), refuse, node.OnMessage(ps.deliver)); err != nil {
+	if err := node.Serve(n, string(group), refuse, node.OnMessage(ps.deliver), private.Of(n).Unrestricted); err != nil {
 		return err
 	}
 	pid, err := n.Whereis(context.Background(), n.Name(), string(group))

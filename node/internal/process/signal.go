@@ -176,7 +176,7 @@ func (t *Table) Convert(receiver gen.PID, value *any) error {
 
 // Send delivers a Go value to a local process without converting it.
 func (t *Table) Send(from, to gen.PID, message any) {
-	t.CountDropped(to, t.target(to, "").Deliver(Message{From: from, To: to, Body: message}))
+	t.CountDropped(to, t.target(to, "").Deliver(Message{From: from, To: to, Own: true, Body: message}))
 }
 
 // Exit delivers an exit signal to a local process.

@@ -49,6 +49,7 @@ type Message struct {
 	Alias    gen.Ref  // the alias to which it was sent, if any
 	Priority bool     // a priority message (OTP 28)
 	Cast     bool     // it was sent by gen_server:cast/2
+	Own      bool     // this node has created it, even if From is on another node, as for the Down message of a monitor
 
 	// Body is a term, or an etf.Raw if the Target decodes its messages itself. An actor receives Go values from local
 	// processes unchanged.

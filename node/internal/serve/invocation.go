@@ -16,6 +16,8 @@ type CallInfo struct {
 	From      gen.PID
 	Conn      *peers.Conn // the connection on which it arrived; nil if it came from a local actor
 	IsMessage bool        // a cast or a plain message, which gets no reply
+
+	Unrestricted bool // it needs no permission
 }
 
 // Invocation is a user function together with the decoded arguments for one call.

@@ -57,6 +57,8 @@ type Options struct {
 	Strict  bool          // unknown fields in requests and messages are errors
 	Inline  bool          // calls may run in the receive loop
 
+	Unrestricted bool // messages need no permission
+
 	onMessage    func(context.Context, *service, *process.Message) error // may be nil
 	messageTypes []reflect.Type
 }
@@ -72,6 +74,7 @@ func OnMessage[Msg any](o *Options, handle func(context.Context, Msg)) {
 		f := &typedCall[Msg, any]{handle: run}
 		err := s.decodeMessage(message, &f.arg)
 		info := CallInfo{Name: string(s.name), From: message.From, Conn: message.Conn, IsMessage: true}
+		info.Unrestricted = o.Unrestricted || message.Own
 		_, err = s.registry.cfg.Invoke(ctx, info, f, err)
 		return err
 	}
