@@ -112,6 +112,7 @@ func Main(o Options) {
 	if supervisor != nil {
 		ctx = supervisor.Watch(os.Stdin)
 		a.IsChild = true
+		a.LookupEnv = supervisor.LookupEnv
 		// Clearing Self keeps the program from starting a copy of itself as epmd, which would outlive the parent.
 		a.Self = ""
 	} else {

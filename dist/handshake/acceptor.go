@@ -54,6 +54,7 @@ const (
 	// AdmitBusy closes the connection without sending a status, because another handshake is already replacing the
 	// peer's connection
 	AdmitBusy
+	AdmitNotAllowed // reject, since the peer is not among the allowed nodes
 )
 
 // Handshake performs the handshake on conn. It does not read past the end of the handshake and does not close
@@ -151,6 +152,8 @@ func (a *Acceptor) admit(s *session, peer dist.Hello) dist.Hello {
 		s.refuse(statusNok, ErrNok, nil, "this node is dialing it at the same time")
 	case admission == AdmitNoTLS:
 		s.refuse(statusNotAllowed, ErrTLS, nil, plainHint)
+	case admission == AdmitNotAllowed:
+		s.refuse(statusNotAllowed, ErrNotAllowed, errors.New("it is not among the allowed nodes"), "")
 	case admission == AdmitBusy:
 		s.fail(ErrBusy, nil, "")
 	case peer.Flags.Has(dist.FlagNameMe):

@@ -46,6 +46,7 @@ func TestAcceptor(t *testing.T) {
 		"alive, nonsense":       {peer: confirm("perhaps"), change: admit(AdmitAlive), said: "alive", kind: ErrMalformed, text: []string{`"perhaps"`}},
 		"alive, no status":      {peer: packets(goodSendName(), goodReply()), change: admit(AdmitAlive), said: "alive", kind: ErrMalformed},
 		"alive, hangs up":       {peer: packets(goodSendName()), change: admit(AdmitAlive), said: "alive", kind: ErrHangup},
+		"not allowed":           {peer: in, change: admit(AdmitNotAllowed), said: "not_allowed", kind: ErrNotAllowed, text: []string{"a@h"}},
 		"busy":                  {peer: in, change: admit(AdmitBusy), kind: ErrBusy},
 		"our own name":          {peer: packets(send("b@h", dist.Visible)), said: "nok", kind: ErrNotAllowed, text: []string{"name as this node"}},
 		"flags missing":         {peer: packets(send("a@h", poor)), said: "not_allowed", kind: ErrFlags, text: []string{"a@h", "0x80"}},

@@ -28,7 +28,7 @@ var (
 	ErrFlags = errors.New("the peer lacks mandatory features")
 
 	// ErrNotAllowed means that the peer rejected this node, for example because required flags are missing, or that an
-	// incoming connection came from a node with the same name as this one.
+	// incoming connection came from a node with the same name as this one, or from one that Acceptor.Admit doesn't allow.
 	ErrNotAllowed = errors.New("connection not allowed")
 
 	// ErrNok means that both nodes dialed each other at the same time and the acceptor's own attempt takes

@@ -74,7 +74,7 @@ func FuzzInitiator(f *testing.F) {
 
 // FuzzAcceptor checks that an Acceptor never accepts a peer that doesn't know the cookie, whatever the peer sends.
 func FuzzAcceptor(f *testing.F) {
-	for n := range int(AdmitBusy) + 1 {
+	for n := range int(AdmitNotAllowed) + 1 {
 		f.Add(packets(goodSendName(), goodReply()), n)
 		f.Add(packets(goodSendName(), status("true"), goodReply()), n)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gonode/dist/handshake"
 	"gonode/dist/tlsdist"
 	"gonode/integration/beam"
 	"gonode/integration/harness"
@@ -48,6 +49,7 @@ var childSituations = []struct {
 	{name: "TLS file and flags", test: testChildWithTLSFileAndFlags, inGo: true},
 	{name: "unsupported TLS option", test: testChildWithUnsupportedTLS, inGo: true},
 	{name: "epmd module", test: testChildWithEPMDModule, inGo: true},
+	{name: "allow list", test: testChildFollowsAllowList, inGo: true},
 	{name: "listen options", test: childListensOnLoopback("inet_dist_listen_options, [{ip, {127,0,0,1}}]")},
 	{name: "loopback interface", test: childListensOnLoopback("inet_dist_use_interface, loopback")},
 	{name: "moved application", test: testChildOfMovedApplication},
@@ -182,6 +184,23 @@ func testChildWithEPMDModule(t *testing.T, f *family) {
 		peer := f.startNode(fmt.Sprintf("web-%d@%s", freeport.Get(), host), flags)
 		harness.Eval(t, parent, "ok", "children:call({connect, %q})", peer.Name())
 	}
+}
+
+func testChildFollowsAllowList(t *testing.T, f *family) {
+	const child = "shop_stock@127.0.0.1"
+	parent := f.startParent("shop@127.0.0.1", "")
+	harness.Eval(t, parent, "ok", "net_kernel:allow(['web@127.0.0.1', 'jobs@127.0.0.1'])")
+	hidden := func(cfg *node.Config) { cfg.Hidden = true }
+	staging := f.GoNode("staging", hidden)
+	require.ErrorIs(t, staging.Connect(t.Context(), child), handshake.ErrNotAllowed)
+	harness.Eval(t, parent, "error", "element(1, children:call({connect, %q}))", staging.Name())
+	require.NoError(t, f.GoNode("web", hidden).Connect(t.Context(), child))
+
+	// If the parent doesn't respond, its last list applies.
+	harness.Eval(t, parent, "ok", "sys:suspend(net_kernel)")
+	require.NoError(t, f.GoNode("jobs", hidden).Connect(t.Context(), child))
+	require.ErrorIs(t, f.GoNode("other", hidden).Connect(t.Context(), child), handshake.ErrNotAllowed)
+	harness.Eval(t, parent, "ok", "sys:resume(net_kernel)")
 }
 
 // childListensOnLoopback returns a test in which a kernel setting limits the parent to 127.0.0.1, although its name has

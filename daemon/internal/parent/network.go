@@ -27,6 +27,7 @@ func (p *Parent) Configure(ctx context.Context, cfg *node.Config) {
 	cfg.Name = p.name
 	cfg.Cookie = p.cookie
 	cfg.Hidden = true
+	p.restrict(cfg)
 
 	// Process groups and broadcasts only reach connected nodes, so the node must also connect to the parent's peers.
 	cfg.MeshInterval = cmp.Or(cfg.MeshInterval, node.DefaultMeshInterval)
@@ -54,13 +55,27 @@ func (p *Parent) Configure(ctx context.Context, cfg *node.Config) {
 	if !registered {
 		cfg.EPMD = epmd.None
 	}
-	// Listen only on loopback if other nodes couldn't connect anyway.
 	hasRandomPort := cfg.Listen == "" || strings.HasSuffix(cfg.Listen, ":0")
 	switch {
-	case hasRandomPort && !registered: // no epmd publishes the port
+	case cfg.Listener != nil: // it takes precedence over Listen
+	case hasRandomPort && !registered: // no node could find the port, and the parent may have none
+		cfg.Listener = newNoListener()
+	case cfg.Listen == "" && !canListen(ctx, hosts, host): // other hosts couldn't connect anyway
 		cfg.Listen = loopbackOnly
-	case cfg.Listen == "" && !canListen(ctx, hosts, host):
-		cfg.Listen = loopbackOnly
+	}
+}
+
+// restrict limits the node's peers to those that the parent allows. The program's own Config.Allow can limit them further.
+func (p *Parent) restrict(cfg *node.Config) {
+	own := cfg.Allow
+	cfg.Allow = func(ctx context.Context, peer string) bool {
+		if peer == string(p.process.Node) {
+			return true
+		}
+		if own != nil && !own(ctx, peer) {
+			return false
+		}
+		return p.allowed.allows(ctx, peer)
 	}
 }
 

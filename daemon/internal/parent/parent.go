@@ -41,6 +41,8 @@ const (
 	flagsVariable    = "GONODE_PARENT_FLAGS"    // the parent node's -proto_dist and TLS flags, one word on each line
 )
 
+const cookieVariable = "GONODE_COOKIE"
+
 // Parent is the Erlang or Elixir process that has started this program.
 type Parent struct {
 	process      gen.ProcessID
@@ -48,6 +50,7 @@ type Parent struct {
 	loopbackPort string
 	name, cookie string // this node's identity
 	flags        erlFlags
+	allowed      *allowList
 
 	stop       context.CancelCauseFunc    // set by Watch
 	box        *node.Mailbox              // set by Join
@@ -55,7 +58,8 @@ type Parent struct {
 }
 
 // Adopt returns the program's parent, or nil if the program is not a child. In a child, it unsets the environment variables
-// that are meant for the parent's node, and those that would make the program's own subprocesses act as children.
+// that are meant for the parent's node, and those that would give the program's own subprocesses the cookie or make them
+// act as children.
 func Adopt() *Parent {
 	process := os.Getenv(processVariable)
 	if process == "" {
@@ -66,9 +70,10 @@ func Adopt() *Parent {
 		port:         os.Getenv(portVariable),
 		loopbackPort: os.Getenv(loopbackVariable),
 		name:         os.Getenv("GONODE_NAME"),
-		cookie:       os.Getenv("GONODE_COOKIE"),
+		cookie:       os.Getenv(cookieVariable),
 		flags:        readFlags(),
 	}
+	p.allowed = newAllowList(p.process.Node)
 	for _, pair := range os.Environ() {
 		if name, _, _ := strings.Cut(pair, "="); isForParent(name) {
 			os.Unsetenv(name)
@@ -77,11 +82,21 @@ func Adopt() *Parent {
 	return p
 }
 
-// isForParent reports whether a variable must not affect a child: it comes from systemd, selects the parent's cluster
-// strategy, or has been consumed by Adopt.
+// LookupEnv is like os.LookupEnv, but also finds the cookie, which Adopt has removed from the environment.
+func (p *Parent) LookupEnv(name string) (string, bool) {
+	if name == cookieVariable {
+		return p.cookie, true
+	}
+	return os.LookupEnv(name)
+}
+
+// isForParent reports whether a variable must not affect a child: it comes from systemd, holds the cookie, selects the
+// parent's cluster strategy, or has been consumed by Adopt.
 func isForParent(name string) bool {
 	switch name {
 	case "NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID", "LISTEN_FDS", "LISTEN_PID", "LISTEN_FDNAMES":
+		return true
+	case cookieVariable, "RELEASE_COOKIE":
 		return true
 	}
 	return strings.HasPrefix(name, "LIBCLUSTER_") || strings.HasPrefix(name, nodeVariable+"_")
@@ -111,6 +126,7 @@ func (p *Parent) Join(ctx context.Context, n *node.Node) (err error) {
 		return fmt.Errorf("join the parent: %w", err)
 	}
 	module.isCustom(node.NoConnect(ctx)) // ask now, so that later lookups don't depend on a responsive parent
+	p.allowed.start(ctx, n)
 	if p.box, err = n.Mailbox(""); err != nil {
 		return err
 	}

@@ -95,7 +95,7 @@ func isolate(cfg *node.Config) {
 	if cfg.Listener != nil {
 		cfg.Listener.Close()
 	}
-	cfg.Listener = &noListener{closed: make(chan struct{})}
+	cfg.Listener = newNoListener()
 	cfg.TLS = tlsdist.Config{}
 	cfg.EPMD = epmd.None
 	cfg.MeshInterval = -1
@@ -108,6 +108,8 @@ type noListener struct {
 	once   sync.Once
 	closed chan struct{}
 }
+
+func newNoListener() *noListener { return &noListener{closed: make(chan struct{})} }
 
 // Accept waits until the listener is closed.
 func (l *noListener) Accept() (net.Conn, error) {

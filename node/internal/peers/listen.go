@@ -125,6 +125,9 @@ func (h *inboundHandshake) admit(peer dist.Hello) handshake.Admission {
 	case !h.secure && !ps.cfg.TLS.Plain(string(peer.Name)):
 		h.refused = peer.Name
 		return handshake.AdmitNoTLS
+	case ps.cfg.Allows != nil && !ps.cfg.Allows(ps.ctx, peer.Name):
+		h.refused = peer.Name
+		return handshake.AdmitNotAllowed
 	case peer.Flags.Has(dist.FlagNameMe):
 		return handshake.AdmitOK // the peer gets a unique name, so there can't be a conflict
 	}

@@ -42,6 +42,9 @@ type Config struct {
 	TLS           *tlsdist.TLS  // secures inbound connections; nil if they aren't encrypted
 	Conn          dist.Config   // configures all connections
 
+	// Allows reports whether a peer may connect to this node. It may be nil.
+	Allows func(ctx context.Context, peer gen.Atom) bool
+
 	// Visits reports whether to connect to a peer as a visitor. It may be nil.
 	Visits      func(peer string) bool
 	Logger      *slog.Logger

@@ -1,0 +1,23 @@
+package node
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"gonode/dist/handshake"
+	"gonode/internal/testkit/freeport"
+)
+
+func TestAllowRestrictsConnectionsInBothDirections(t *testing.T) {
+	t.Parallel()
+	port := freeport.Get()
+	shop := start(t, "shop@127.0.0.1", port, func(cfg *Config) {
+		cfg.Allow = func(_ context.Context, peer string) bool { return peer == "web@127.0.0.1" }
+	})
+	web, staging := start(t, "web@127.0.0.1", port), start(t, "staging@127.0.0.1", port)
+	require.ErrorIs(t, staging.Connect(testContext(t), shop.Name()), handshake.ErrNotAllowed)
+	require.ErrorIs(t, shop.Connect(testContext(t), staging.Name()), errNotAllowed)
+	require.NoError(t, web.Connect(testContext(t), shop.Name()))
+}
