@@ -70,7 +70,7 @@ func checkPromoted(t, method reflect.Type) error {
 		return nil
 	}
 	for f := range s.Fields() {
-		if promotes(f, method) || f.Tag.Get("etf") == "-" {
+		if promotes(f, method) || isOmitted(f) {
 			continue
 		}
 		if f.IsExported() || embedsData(f) {
@@ -79,24 +79,6 @@ func checkPromoted(t, method reflect.Type) error {
 		}
 	}
 	return nil
-}
-
-// HiddenInJSON returns the fields that [Marshal] encodes but encoding/json omits, such as "main.User.Password". These
-// are the fields that have the tag json:"-" and no etf tag. Services log a warning about them, because they may hold
-// secrets.
-func HiddenInJSON(t reflect.Type) []string {
-	var fields []string
-	w := typeWalker{
-		enter: func(t reflect.Type) (bool, error) { return isMarshaledByParts(t), nil },
-		field: func(t reflect.Type, f fieldInfo) {
-			if f.notInJSON && !hasTag(t.FieldByIndex(f.index)) {
-				fields = append(fields, t.String()+"."+f.goName)
-			}
-		},
-		ignoreErrors: true,
-	}
-	_ = w.walk(t)
-	return fields
 }
 
 // isMarshaledByParts reports whether t is encoded field by field or element by element, rather than by a method.
@@ -111,10 +93,8 @@ func walkType(t reflect.Type, enter func(reflect.Type) (bool, error)) error {
 
 // typeWalker visits a type and the types nested in it, once each. It stops at the first type that can't be converted.
 type typeWalker struct {
-	enter        func(t reflect.Type) (visitParts bool, err error)
-	field        func(t reflect.Type, f fieldInfo) // may be nil
-	ignoreErrors bool                              // keep going after an error
-	seen         map[reflect.Type]bool
+	enter func(t reflect.Type) (visitParts bool, err error)
+	seen  map[reflect.Type]bool
 }
 
 func (w *typeWalker) walk(t reflect.Type) error {
@@ -126,13 +106,10 @@ func (w *typeWalker) walk(t reflect.Type) error {
 	}
 	w.seen[t] = true
 	visitParts, err := w.enter(t)
-	if visitParts && err == nil {
-		err = w.parts(t)
+	if err != nil || !visitParts {
+		return err
 	}
-	if w.ignoreErrors {
-		return nil
-	}
-	return err
+	return w.parts(t)
 }
 
 func (w *typeWalker) parts(t reflect.Type) error {
@@ -161,9 +138,6 @@ func (w *typeWalker) fields(t reflect.Type) error {
 		return err
 	}
 	for _, f := range info.fields {
-		if w.field != nil {
-			w.field(t, f)
-		}
 		field := t.FieldByIndex(f.index)
 		if isOneof(t, field) {
 			continue

@@ -39,26 +39,6 @@ func TestCheckType(t *testing.T) {
 	}
 }
 
-// Fields tagged json:"-" are reported unless they have an etf tag, because they may hold secrets.
-func TestHiddenInJSON(t *testing.T) {
-	type account struct {
-		Token  string `json:"-"`
-		Secret string `json:"-" etf:"-"`
-		Note   string `json:"-" etf:",public"`
-		//lint:ignore SA5008 the field is called - in JSON
-		Dash   string `json:"-,"`
-		Parent *account
-	}
-	type user struct {
-		account
-		Password string `json:"-"`
-		Others   map[string][]account
-	}
-	want := []string{"etf.user.Token", "etf.account.Token", "etf.user.Password"}
-	require.Equal(t, want, HiddenInJSON(reflect.TypeFor[[]user]()))
-	require.Empty(t, HiddenInJSON(reflect.TypeFor[time.Time]()))
-}
-
 type (
 	auditTrail    struct{ CreatedBy string }
 	pageCursor    struct{ ID int }

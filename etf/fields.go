@@ -101,10 +101,21 @@ func (info *structInfo) checkFields() error {
 	if info.isTuple || info.module != "" { // the tag alone determines what is sent
 		return nil
 	}
+	if slices.ContainsFunc(reflect.VisibleFields(info.typ), isDataHiddenFromJSON) {
+		if hasOwnFormat(info.typ) { // its methods write those fields, so they aren't secrets
+			return valueErrorf(`%v keeps its data in fields tagged json:"-"; tag them etf:",public", or %s`, info.typ, wrapperHint)
+		}
+		return nil
+	}
 	if info.typ.NumField() > 0 {
 		return valueErrorf("%v has no exported fields; %s", info.typ, wrapperHint)
 	}
 	return nil
+}
+
+// isDataHiddenFromJSON reports whether f holds data, and only its json tag keeps it from being sent.
+func isDataHiddenFromJSON(f reflect.StructField) bool {
+	return isOmitted(f) && !hasTag(f) && !isLock(f.Type)
 }
 
 // addFormerNames lets each field also match its former key, unless another field has that key.
@@ -149,7 +160,7 @@ func (info *structInfo) collect(t reflect.Type, index []int, notInJSON bool, ope
 			if hasTag && len(index) == 0 {
 				err = info.setStructTag(t, tag)
 			}
-		case tag == "-":
+		case isOmitted(f):
 			omitted = append(omitted, f.Name)
 		case name == "" && isFlattened(f):
 			err = info.collect(structOf(f.Type), at, notInJSON, open)
@@ -166,6 +177,15 @@ func (info *structInfo) collect(t reflect.Type, index []int, notInJSON bool, ope
 		info.hideEmbedded(index, name)
 	}
 	return nil
+}
+
+// isOmitted reports whether a tag keeps f from being sent or received. An etf tag takes precedence over a json tag.
+func isOmitted(f reflect.StructField) bool {
+	if tag, ok := f.Tag.Lookup("etf"); ok {
+		return tag == "-"
+	}
+	isVisibleToJSON := f.IsExported() || f.Anonymous
+	return isVisibleToJSON && f.Tag.Get("json") == "-"
 }
 
 // collectField adds the exported field f of the struct t. index is the path to f from the outermost struct.
@@ -202,7 +222,7 @@ func (info *structInfo) collectField(t reflect.Type, f reflect.StructField, inde
 	return nil
 }
 
-// hideEmbedded is called when the struct at index tags the named field etf:"-". It removes fields of the same name that come
+// hideEmbedded is called when the struct at index omits the named field. It removes fields of the same name that come
 // from that struct's embedded structs. Otherwise, hiding a Password field could expose an embedded Password in its place.
 func (info *structInfo) hideEmbedded(index []int, name string) {
 	info.fields = slices.DeleteFunc(info.fields, func(f fieldInfo) bool {

@@ -1,6 +1,7 @@
 package etf
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 
@@ -167,4 +168,64 @@ func TestMissingAndMisspelledKeysAreReported(t *testing.T) {
 		many = append(many, Pair{i, i})
 	}
 	require.ErrorContains(t, Convert(many, DisallowMisspelledFields(new(job))), "etf: unknown key widht")
+}
+
+func TestFieldHiddenFromJSONIsNeitherSentNorSet(t *testing.T) {
+	type (
+		Audit struct {
+			IP string `etf:"ip"`
+		}
+		Legacy struct{ Hash string }
+		user   struct {
+			Audit `json:"-"`
+			Legacy
+			Name  string
+			Hash  string `json:"-"`
+			Admin bool   `json:"-"`
+			Done  func() `json:"-"`
+			Shard int    `json:"-" etf:",public"`
+			Zone  int    `json:"-" etf:"region"`
+			//lint:ignore SA5008 the field is called - in JSON
+			Dash int `json:"-,"`
+		}
+	)
+	require.NoError(t, CheckMarshal(reflect.TypeFor[user]()))
+	term, err := termOf(user{Audit{"secret"}, Legacy{"secret"}, "ann", "secret", true, nil, 1, 2, 3})
+	require.NoError(t, err)
+	require.Equal(t, `%{dash: 3, name: "ann", region: 2, shard: 1}`, FormatElixir(term, 100))
+
+	var got user
+	require.NoError(t, unmarshalText(t, `#{name => <<"ann">>, <<"admin">> => true, hash => <<"x">>, ip => <<"x">>, shard => 1}`, &got))
+	require.Equal(t, user{Name: "ann", Shard: 1}, got)
+}
+
+// blob's only field is hidden from JSON because its MarshalJSON method writes it.
+type blob struct {
+	Data []byte `json:"-"`
+}
+
+func (b blob) MarshalJSON() ([]byte, error) { return b.Data, nil }
+
+func TestStructWithOnlyFieldsHiddenFromJSON(t *testing.T) {
+	type credentials struct {
+		Password string `json:"-"`
+	}
+	term, err := termOf(credentials{"secret"})
+	require.NoError(t, err)
+	require.Equal(t, "#{}", Format(term))
+
+	_, err = termOf(blob{[]byte("1")})
+	require.ErrorContains(t, err, `etf.blob keeps its data in fields tagged json:"-"`)
+}
+
+func TestEmbeddedValueHiddenFromJSONIsNotLostData(t *testing.T) {
+	type page struct {
+		strings.Builder `json:"-"`
+		Title           string
+	}
+	p := &page{Title: "tea"}
+	p.WriteString("draft")
+	term, err := termOf(p)
+	require.NoError(t, err)
+	require.Equal(t, `%{title: "tea"}`, FormatElixir(term, 100))
 }

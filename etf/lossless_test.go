@@ -243,10 +243,6 @@ func TestOptionalValueIsSetThroughJSON(t *testing.T) {
 		require.Equal(t, term, Format(text))
 	}
 	require.ErrorContains(t, unmarshalText(t, `<<255>>`, &text), "can only be set as JSON, which changes this value")
-	type user struct {
-		Password string `json:"-"`
-	}
-	require.Equal(t, []string{"etf.user.Password"}, HiddenInJSON(reflect.TypeFor[maybe[user]]()))
 }
 
 // cents rounds to two decimal places.

@@ -60,16 +60,17 @@ import (
 //	mapset      encodes a slice or a map[K]struct{} as a MapSet; mapset=2 is for Elixir before 1.15
 //	keyword     encodes a map or struct as a keyword list; see also the function Keyword
 //	rest        makes an etf.Map field collect the entries that match no other field
-//	public      encodes a field with the tag json:"-" without a warning; see HiddenInJSON
+//	public      converts a field although it has the tag json:"-"
 //	required    makes decoding fail if the key is missing; the value may be nil
 //	strict      makes decoding fail if the field's value has an unknown key; see DisallowUnknownFields
 //
 // The options that convert values, except keyword, also apply to the values inside pointers, slices, maps, and types
 // such as sql.NullTime.
 //
-// Fields with the tag "-" are ignored. The fields of an embedded struct are treated as fields of the outer struct.
-// The outer struct's own fields take precedence, even if they are ignored. It is an error for two embedded fields to
-// have the same name. A tag on a blank field selects a different representation for the struct:
+// A field is ignored if it has the tag etf:"-", or if it has the tag json:"-" and no etf tag. The fields of an embedded
+// struct are treated as fields of the outer struct. The outer struct's own fields take precedence, even if they are
+// ignored. It is an error for two embedded fields to have the same name. A tag on a blank field selects a different
+// representation for the struct:
 //
 //	_ struct{} `etf:"struct=Shop.Order"`   %Shop.Order{...}, an Elixir struct
 //	_ struct{} `etf:"keys=string"`         %{"id" => Value, ...}

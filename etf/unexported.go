@@ -43,7 +43,7 @@ func (info *structInfo) findUnexported(t reflect.Type, index []int, outer []refl
 	for f := range t.Fields() {
 		at := slices.Concat(index, f.Index)
 		switch {
-		case f.Name == "_", f.Type.Size() == 0, hasTag(f):
+		case f.Name == "_", f.Type.Size() == 0, hasTag(f), isOmitted(f):
 		case isFlattened(f):
 			info.findUnexportedInEmbedded(f, at, outer)
 		case isLock(f.Type):

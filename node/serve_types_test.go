@@ -14,25 +14,6 @@ import (
 	"gonode/internal/testkit/freeport"
 )
 
-// The warning helps to keep a program from sending a password by accident.
-func TestResultFieldHiddenFromJSONCausesWarning(t *testing.T) {
-	type user struct {
-		Name     string
-		Password string `json:"-"`
-	}
-	find := func(context.Context, int) (*user, error) { return nil, nil }
-	var log syncLog
-	n := start(t, "a@127.0.0.1", freeport.Get(), func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
-	for name, serve := range map[string]func() error{
-		"users":  func() error { return Serve(n, "users", find) },
-		"people": func() error { return ServeMethods(n, "people", Methods{"find(id)": find}) },
-		"a:find": func() error { return n.Export("a", "find", find) },
-	} {
-		require.NoError(t, serve())
-		require.Equal(t, 1, log.count("function="+name+" field=node.user.Password"), name)
-	}
-}
-
 // amount stores part of its value in an unexported field, which its JSON methods include.
 type amount struct {
 	Currency string

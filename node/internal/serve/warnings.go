@@ -7,17 +7,6 @@ import (
 	"gonode/etf"
 )
 
-// WarnOfSecrets logs a warning for each result field that is tagged json:"-". Such fields often hold secrets, and the
-// programmer may not realize that they are still sent to Erlang callers.
-func WarnOfSecrets(log *slog.Logger, function string, results ...reflect.Type) {
-	for _, t := range results {
-		for _, field := range etf.HiddenInJSON(t) {
-			log.Warn("result includes a field that is hidden in JSON", "function", function, "field", field,
-				"hint", `add the tag etf:"-" to the field to leave it out here, too, or etf:",public" to send it`)
-		}
-	}
-}
-
 // WarnOfTypes logs a warning for each parameter or result type that can't always be decoded or encoded. This isn't an
 // error, because the values that occur in practice may be fine, and the program's other functions should still work.
 // Streams are checked by WarnOfStream.
@@ -37,7 +26,6 @@ func WarnOfTypes(log *slog.Logger, function string, params, results []reflect.Ty
 // warnOfTypes logs the warnings about the types of a service that is starting.
 func (s *service) warnOfTypes() {
 	log := s.registry.cfg.Logger
-	WarnOfSecrets(log, string(s.name), s.replies...)
 	if s.methods == nil { // the last element of s.types is the reply type
 		WarnOfTypes(log, string(s.name), s.types[:len(s.types)-1], s.replies)
 		return
