@@ -46,19 +46,13 @@ type Encoder struct {
 	// PeerIDs describes the identifiers that Peer can create.
 	PeerIDs IDRange
 	// ForJSON indicates that the receiver converts the values to JSON, as Phoenix does when it sends them to browsers.
-	// Fields with the tag json:"-" are omitted, and a json.RawMessage is encoded as the value that it contains. If a
-	// type has a MarshalJSON method, encode the result of json.Marshal as a json.RawMessage. Only that and the tags
-	// keep a secret.
+	// Fields with the tag json:"-" are omitted even if they have an etf tag, and a json.RawMessage is encoded as the
+	// value that it contains.
 	//
-	// As a convenience, a value of such a type is compared with its JSON. Fields that the method seems to leave out
-	// are omitted, and values that it masks are replaced by its output. Fields that it renames, moves or reformats are
-	// encoded as usual. Inside a collection, an interface or a partly hidden struct that was moved, a renamed field is
-	// kept only if the JSON contains its value, and a renamed boolean never is.
+	// A value with a MarshalJSON method is encoded as its JSON, whose objects become maps with string keys. The
+	// exceptions are time.Time and big.Int, which are encoded as usual. It is an error if that JSON has the key of a field
+	// that is tagged etf:"-". If the method fails for a zero value, the value is encoded as nil.
 	ForJSON bool
-	// Dropped, if not nil, receives the fields that ForJSON omits from a value of type t because it can't tell whether
-	// the type's MarshalJSON method shows them. That happens if the JSON depends on a field whose value isn't recognized
-	// in it, or if the method can't be tried on a modified copy, as with a struct with a lock or the result of MarshalETF.
-	Dropped func(t reflect.Type, fields []string)
 	// SpliceFrom is the size in bytes at or above which a string is not copied to the output. Such strings are added
 	// to Spliced instead, and the caller must insert them. If zero, all strings are copied.
 	SpliceFrom int

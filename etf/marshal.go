@@ -145,7 +145,7 @@ func (p *plan) newEncoder(t reflect.Type) encodeFunc {
 
 // termOf returns the term that encode would append for v.
 func (e *Encoder) termOf(encode encodeFunc, v reflect.Value, depth int) (term any, err error) {
-	internal := &Encoder{ForJSON: e.ForJSON, Dropped: e.Dropped, NilAsUndefined: e.NilAsUndefined, internal: true}
+	internal := &Encoder{ForJSON: e.ForJSON, NilAsUndefined: e.NilAsUndefined, internal: true}
 	data, err := encode(internal, nil, v, depth)
 	if err == nil {
 		err = (&Decoder{internal: true}).unmarshal(data, &term)
@@ -274,7 +274,7 @@ func newMapEncoder(t reflect.Type) encodeFunc {
 	value := lazyEncoder(t.Elem())
 	var key encodeFunc
 	if unique {
-		key = planOf(t.Key()).newEncoder(t.Key()) // skip the JSON filter, since MarshalJSON isn't used for keys
+		key = planOf(t.Key()).newEncoder(t.Key()) // skip forBrowsers, since MarshalJSON isn't used for keys
 	}
 	return func(e *Encoder, dst []byte, v reflect.Value, depth int) (_ []byte, err error) {
 		if depth <= 0 {

@@ -52,7 +52,7 @@ func (e *Encoder) marshaler(dst []byte, m Marshaler, depth int) ([]byte, error) 
 	}
 	if isCopyOfReceiver(v, m) { // calling MarshalETF on the copy would never end
 		t := reflect.TypeOf(v)
-		encode := withJSONFilter(t, newKindEncoder(t))
+		encode := forBrowsers(t, newKindEncoder(t))
 		return encode(e, dst, reflect.ValueOf(v), depth-1)
 	}
 	return e.append(dst, v, depth-1)

@@ -159,7 +159,7 @@ func (convert convertFunc) encode(e *Encoder, dst []byte, v reflect.Value, depth
 func (c conversion) forType(t reflect.Type, levels int) *converter {
 	converter := c.choose(t, levels)
 	if converter != nil {
-		converter.convert = converter.convert.filtered(t)
+		converter.convert = converter.convert.forBrowsers(t)
 	}
 	return converter
 }

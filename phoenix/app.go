@@ -14,9 +14,8 @@ import (
 // App provides access to the Phoenix applications that run on connected nodes. Its methods are safe for concurrent
 // use.
 type App struct {
-	node   *node.Node
-	scope  *pg.Scope
-	warned sync.Map // the types that warnDropped has logged
+	node  *node.Node
+	scope *pg.Scope
 
 	mu      sync.Mutex
 	pubsubs map[string]*PubSub

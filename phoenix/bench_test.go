@@ -34,10 +34,9 @@ func BenchmarkJSONObject(b *testing.B) {
 		rows[i] = map[string]any{"id": i, "name": "Ada", "active": true, "score": 1.5}
 	}
 	payload := map[string]any{"rows": rows}
-	app := new(App)
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := app.jsonObject(payload); err != nil {
+		if _, err := jsonObject(payload); err != nil {
 			b.Fatal(err)
 		}
 	}

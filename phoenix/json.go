@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"reflect"
-	"strings"
 	"unicode/utf8"
 
 	"ergo.services/ergo/gen"
@@ -16,8 +14,8 @@ import (
 // jsonObject converts v to a term that Elixir can encode as a JSON object, or returns an error. A payload that can't be
 // encoded would crash a process in the Phoenix application. The result is sent to browsers, so it omits anything that a
 // json:"-" tag or a MarshalJSON method hides.
-func (a *App) jsonObject(v any) (any, error) {
-	data, err := (&etf.Encoder{ForJSON: true, Dropped: a.warnDropped}).AppendTerm([]byte{etf.Version}, v)
+func jsonObject(v any) (any, error) {
+	data, err := (&etf.Encoder{ForJSON: true}).AppendTerm([]byte{etf.Version}, v)
 	if err != nil {
 		return nil, err
 	}
@@ -30,15 +28,6 @@ func (a *App) jsonObject(v any) (any, error) {
 		return nil, fmt.Errorf("%s is not a JSON object: use a struct or a map", etf.FormatLimit(term, 100))
 	}
 	return term, checkJSON(m)
-}
-
-// warnDropped logs, once for each type, that browsers don't receive some of its fields.
-func (a *App) warnDropped(t reflect.Type, fields []string) {
-	if _, warned := a.warned.LoadOrStore(t, true); !warned {
-		a.node.Logger().Warn("payload omits fields that MarshalJSON may hide",
-			"type", t.String(), "fields", strings.Join(fields, ","),
-			"hint", `pass the result of json.Marshal as a json.RawMessage, or tag hidden fields json:"-"`)
-	}
 }
 
 var errNotUTF8 = errors.New("not valid UTF-8: encode it as text, such as base64")

@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"encoding/json"
 	"errors"
-	"log/slog"
 	"math/big"
 	"strings"
 	"testing"
@@ -230,7 +229,7 @@ func TestPayloadMustBeJSONObject(t *testing.T) {
 			},
 		},
 	} {
-		_, err := new(App).jsonObject(valid)
+		_, err := jsonObject(valid)
 		require.NoError(t, err)
 	}
 	for want, invalid := range map[string]any{
@@ -245,7 +244,7 @@ func TestPayloadMustBeJSONObject(t *testing.T) {
 		},
 		"func": map[string]any{"u": func() {}},
 	} {
-		_, err := new(App).jsonObject(invalid)
+		_, err := jsonObject(invalid)
 		require.ErrorContains(t, err, want)
 	}
 }
@@ -271,16 +270,17 @@ func TestPayloadHonorsJSONTagsAndMarshalers(t *testing.T) {
 		`%{"n" => [9223372036854775808, 0.1, nil], "token" => "[redacted]", "user" => %{"Name" => "Ada"}}`: json.RawMessage(exact),
 
 		`%{token: "[redacted]"}`:                            struct{ Token token }{"secret"},
+		`%{"loud" => "HELLO"}`:                              shouted{"hello"},
 		`%{name: "Ada"}`:                                    ada,
 		`%{"users" => [%{name: "Ada"}]}`:                    map[string]any{"users": []sql.Null[*user]{{V: &ada, Valid: true}}},
 		`%{"a" => [1, 2.5, nil, "0.12345678901234567890"]}`: json.RawMessage(`{"a": [1, 2.5, null, 0.12345678901234567890]}`),
 		`%{empty: nil, raw: %{"a" => true}}`:                struct{ Raw, Empty json.RawMessage }{Raw: []byte(`{"a":true}`)},
 	} {
-		term, err := new(App).jsonObject(payload)
+		term, err := jsonObject(payload)
 		require.NoError(t, err)
 		require.Equal(t, want, etf.FormatElixir(term, 100))
 	}
-	_, err = new(App).jsonObject(struct {
+	_, err = jsonObject(struct {
 		Price etf.Decimal
 		At    time.Time `etf:",naive"`
 		Opens time.Time `etf:",time"`
@@ -292,19 +292,6 @@ type shouted struct{ Text string }
 
 func (s shouted) MarshalJSON() ([]byte, error) {
 	return json.Marshal(map[string]string{"loud": strings.ToUpper(s.Text)})
-}
-
-func TestDroppedFieldIsLoggedOncePerType(t *testing.T) {
-	var log strings.Builder // only this goroutine logs warnings
-	n := nodetest.Start(t, func(cfg *node.Config) {
-		cfg.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	})
-	ps := open(t, n).PubSub("MyApp.PubSub")
-	for _, text := range []string{"hello", "again"} {
-		require.ErrorIs(t, ps.BroadcastEvent(t.Context(), "room", "said", shouted{text}), ErrNoNodes)
-	}
-	require.Equal(t, 1, strings.Count(log.String(), "level=WARN"))
-	require.Regexp(t, `type=phoenix.shouted fields=shouted.Text .*json.RawMessage`, log.String())
 }
 
 // A PubSub has a configurable default dispatcher only in phoenix_pubsub 2.3 and later.

@@ -82,7 +82,6 @@ func (s *service) addMethod(key string, value Method, allInline bool) error {
 	m.label = string(s.name) + ":" + m.name
 	m.meter = s.registry.cfg.Processes.Services.Of(m.label)
 	s.methods[gen.Atom(m.name)] = m
-	s.replies = append(s.replies, m.Results...)
 	return nil
 }
 

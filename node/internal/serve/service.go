@@ -31,8 +31,7 @@ type service struct {
 	onStartDone chan struct{}
 
 	types   []reflect.Type // request, reply and message types
-	replies []reflect.Type
-	strict  bool // see Options.Strict
+	strict  bool           // see Options.Strict
 	meter   *process.Meter
 	backoff *dist.Backoff // nil unless this is a single-function service with the Inline option
 	workers int
@@ -90,7 +89,6 @@ func newFuncService[Req, Resp any](r *Registry, name string, handle func(context
 	s := newService(r, name, opts)
 	s.backoff = newBackoff(opts.Inline)
 	s.types = append(s.types, reflect.TypeFor[Req](), reflect.TypeFor[Resp]())
-	s.replies = append(s.replies, reflect.TypeFor[Resp]())
 	unsupported := WarnOfStream(r.cfg.Logger, name, reflect.TypeFor[Req](), reflect.TypeFor[Resp]())
 	s.handle = func(ctx context.Context, t *task) (any, error) {
 		f := &typedCall[Req, Resp]{handle: handle}

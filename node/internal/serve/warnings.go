@@ -27,7 +27,8 @@ func WarnOfTypes(log *slog.Logger, function string, params, results []reflect.Ty
 func (s *service) warnOfTypes() {
 	log := s.registry.cfg.Logger
 	if s.methods == nil { // the last element of s.types is the reply type
-		WarnOfTypes(log, string(s.name), s.types[:len(s.types)-1], s.replies)
+		last := len(s.types) - 1
+		WarnOfTypes(log, string(s.name), s.types[:last], s.types[last:])
 		return
 	}
 	WarnOfTypes(log, string(s.name), s.types, nil)
