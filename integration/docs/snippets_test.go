@@ -92,7 +92,7 @@ func registeredNodes() ([]string, error)
 `
 
 // quotingPages lists the pages whose Go code is quoted from an example, or is run. TestGettingStartedQuotesExample,
-// TestStepsInTestingDocWork, TestErlangPeerLoadsUsersModule, TestErgoDocSnippetsMatchExample and TestErlangDocWorks cover them.
+// TestStepsInTestingDocWork, TestExamplesWithErlangNodesPass, TestErgoDocSnippetsMatchExample and TestErlangDocWorks cover them.
 var quotingPages = []string{"docs/getting-started.md", "docs/testing.md", "docs/ergo.md", "docs/erlang.md"}
 
 func TestGettingStartedQuotesExample(t *testing.T) {

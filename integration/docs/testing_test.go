@@ -20,17 +20,18 @@ import (
 	"gonode/node/nodetest"
 )
 
-// TestErlangPeerLoadsUsersModule runs the example of nodetest.Erlang in docs/testing.md, next to a module that is compiled
-// into the directory that rebar3 would use.
-func TestErlangPeerLoadsUsersModule(t *testing.T) {
+// TestExamplesWithErlangNodesPass runs the examples of nodetest.Erlang and nodetest.NewCluster in docs/testing.md, next to a
+// module that is compiled into the directory that rebar3 would use.
+func TestExamplesWithErlangNodesPass(t *testing.T) {
 	needs.Docs(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
 		blocks := manual.Blocks(harness.ReadFile(t, "docs/testing.md"), "go")
-		require.Len(t, blocks, 2, "TestStepsInTestingDocWork checks the first block")
+		require.Len(t, blocks, 3, "TestStepsInTestingDocWork checks the first block")
+		const header = `package cart; import ("slices"; "testing"; "gonode/events"; "gonode/node/nodetest");`
 		dir := t.TempDir()
 		for name, text := range map[string]string{
 			"cart.erl":     "-module(cart).\n-export([total/1]).\ntotal(Prices) -> lists:sum(Prices).\n",
-			"cart_test.go": "package cart\n\nimport (\n\"testing\"\n\"gonode/node/nodetest\"\n)\n\n" + blocks[1],
+			"cart_test.go": header + blocks[1] + blocks[2],
 		} {
 			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 		}
@@ -41,6 +42,7 @@ func TestErlangPeerLoadsUsersModule(t *testing.T) {
 		p := n.Run(fmt.Sprintf("erlc -o %s %s/cart.erl && go test -vet=off -count=1 -v %[2]s/cart_test.go", ebin, dir))
 		succeeds(&n, p)
 		require.Contains(t, p.Stdout.String(), "--- PASS: TestCart")
+		require.Contains(t, p.Stdout.String(), "--- PASS: TestSubscriber")
 	})
 }
 

@@ -35,6 +35,6 @@
 //
 // # Erlang
 //
-// [Erlang] starts a real Erlang node as the peer, which is used in the same way. It skips the test if Erlang is not
-// installed.
+// [Erlang] starts a real Erlang node as the peer, which is used in the same way. [NewCluster] starts several, which can
+// connect to each other, and can be stopped, killed and restarted. Both skip the test if Erlang is not installed.
 package nodetest

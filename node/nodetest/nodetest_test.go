@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/epmd"
+	"gonode/etf"
 	"gonode/events"
 	"gonode/internal/testkit/testenv"
 	"gonode/node"
@@ -101,13 +103,28 @@ func TestErlangPeerSupportsAllMethods(t *testing.T) {
 	exercisePeer(t, n, peer)
 }
 
-func TestErlangPeersCannotConnectToEachOther(t *testing.T) {
+// Other users of the machine can read the source and the process list, and can reach the peer's port.
+func TestErlangPeerKeepsItsCookieSecret(t *testing.T) {
 	t.Parallel()
-	n, first := Erlang(t)
-	_, second := Erlang(t)
-	var reply gen.Atom
-	require.NoError(t, n.RPC(t.Context(), first.Name(), "net_adm", "ping", &reply, gen.Atom(second.Name())))
-	require.Equal(t, gen.Atom("pang"), reply)
+	n, peer := Erlang(t)
+	var secret gen.Atom
+	require.NoError(t, n.RPC(t.Context(), peer.Name(), "erlang", "get_cookie", &secret))
+	require.Regexp(t, `^[A-Z2-7]{26,}$`, string(secret), "the cookie is from rand.Text")
+
+	var arguments []etf.Tuple
+	require.NoError(t, n.RPC(t.Context(), peer.Name(), "init", "get_arguments", &arguments))
+	for _, argument := range arguments {
+		require.NotEqual(t, gen.Atom("setcookie"), argument[0])
+	}
+	require.NotContains(t, etf.Format(arguments), string(secret))
+}
+
+func TestErlangPeerTakesAnyCookieAndNeedsNoHomeDirectory(t *testing.T) {
+	t.Setenv("HOME", filepath.Join(t.TempDir(), "missing"))
+	n, peer := Erlang(t, func(c *node.Config) { c.Cookie = `-crème "brûlée"` })
+	var secret gen.Atom
+	require.NoError(t, n.RPC(t.Context(), peer.Name(), "erlang", "get_cookie", &secret))
+	require.EqualValues(t, `-crème "brûlée"`, secret)
 }
 
 // The test calls t.Parallel to check that the fake clock works while other tests run outside the synctest bubble.

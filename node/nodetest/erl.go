@@ -1,0 +1,182 @@
+package nodetest
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"gonode/node"
+)
+
+// installation is a way to run erl that is known to work.
+type installation struct {
+	env      []string
+	tickTime int // net_ticktime in seconds, which the test may have set with flags or in a file
+}
+
+// findErlang skips the test unless erl can start a named node. Finding erl in PATH isn't enough: a version manager's shim
+// fails if no version is selected.
+func findErlang(t testing.TB) installation {
+	t.Helper()
+	found, err := tryErlang(os.Environ())
+	if err != nil {
+		// Erlang boots with ~/.erlang.cookie, but some CI jobs have no home directory in which to create it. The real home
+		// comes first because shims need it.
+		found, err = tryErlang(append(os.Environ(), "HOME="+t.TempDir()))
+	}
+	if err != nil {
+		t.Skipf("needs Erlang: %v", err)
+	}
+	return found
+}
+
+const printTickTime = `io:format("nodetest_ticktime ~w~n", [application:get_env(kernel, net_ticktime, 60)]), halt().`
+
+func tryErlang(env []string) (installation, error) {
+	cmd := exec.Command("erl", "-boot", "no_dot_erlang", "-noshell", "-eval", printTickTime,
+		"-name", "nodetest@127.0.0.1", "-dist_listen", "false", "-start_epmd", "false")
+	cmd.Env = append(slices.Clip(env), "ERL_CRASH_DUMP_SECONDS=0")
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		return installation{}, fmt.Errorf("%w: %s", err, out)
+	}
+	found := installation{env: env, tickTime: 60}
+	_, value, _ := strings.Cut(string(out), "nodetest_ticktime")
+	fmt.Sscan(value, &found.tickTime) // keeps the default if there is no number
+	return found, nil
+}
+
+// tickFlags returns the flags that make Erlang tick often enough for a node with the given tick time. The flags don't shorten
+// net_ticktime, because Erlang would then give up on its peers sooner.
+func (in installation) tickFlags(tickTime time.Duration) []string {
+	if tickTime <= 0 || tickTime >= node.DefaultTickTime {
+		return nil
+	}
+	// Tick every 60 ms, within Erlang's limits. Shorter ticks would stretch net_ticktime, because each one is a little late.
+	intensity := min(max(in.tickTime, 1)*1000/60, 1000)
+	return []string{"-kernel", "net_tickintensity", strconv.Itoa(intensity)}
+}
+
+// obeyStdin is an Erlang program that reads the cookie from its standard input, because other users could see an argument.
+// The node stops cleanly after another term, and halts at the end of the input, so it can't outlive the test binary.
+const obeyStdin = `{ok, Cookie} = io:read(""),
+erlang:set_cookie(node(), list_to_atom(Cookie)),
+spawn(fun Obey() ->
+	case io:read("") of
+		{ok, stop} -> init:stop(), Obey();
+		_ -> halt()
+	end
+end).`
+
+// A node prints these lines before and after it runs the code in the test's own flags, such as -s.
+const (
+	listeningLine = "nodetest_listening"
+	bootedLine    = "nodetest_booted"
+)
+
+// erl is the operating system process of an Erlang node.
+type erl struct {
+	process   *os.Process
+	stdin     io.WriteCloser
+	listening chan struct{} // closed once the node accepts its cookie
+	booted    chan struct{} // closed once the code in its flags has returned
+	exited    chan struct{}
+}
+
+// start starts the Erlang node that h represents. Its output goes to log.
+func (in installation) start(h *host, epmdPort int, flags []string, log io.Writer) (*erl, error) {
+	printLine := func(line string) string { return `io:format("` + line + `~n").` }
+	cmd := exec.Command("erl", "-boot", "no_dot_erlang", "-noshell",
+		"-name", h.name, "-start_epmd", "false", "-kernel", "inet_dist_use_interface", "{127,0,0,1}",
+		"-eval", obeyStdin, "-eval", clients, "-eval", printLine(listeningLine))
+	cmd.Args = slices.Concat(cmd.Args, flags, []string{"-eval", printLine(bootedLine)})
+	cmd.Env = append(slices.Clip(in.env), "ERL_EPMD_PORT="+strconv.Itoa(epmdPort))
+	stdout, printed := io.Pipe()
+	cmd.Stdout, cmd.Stderr = printed, log
+	cmd.WaitDelay = time.Second // a program that the node has started may keep its output open
+	stdin, err := cmd.StdinPipe()
+	if err != nil {
+		return nil, err
+	}
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	e := &erl{
+		process: cmd.Process, stdin: stdin,
+		listening: make(chan struct{}), booted: make(chan struct{}), exited: make(chan struct{}),
+	}
+	go func() { // exits when the Erlang node does
+		defer printed.Close()
+		cmd.Wait()
+	}()
+	go func() { // exits after the other goroutine
+		defer close(e.exited)
+		e.read(stdout, log)
+	}()
+	codePoints := strings.ReplaceAll(fmt.Sprint([]rune(h.cookie)), " ", ",")
+	fmt.Fprintf(stdin, "%s.\n", codePoints) // if the node has exited, await reports it
+	return e, nil
+}
+
+// read copies the node's output to log, except for the lines that report its progress.
+func (e *erl) read(stdout io.Reader, log io.Writer) {
+	lines := bufio.NewReader(stdout)
+	if copyUntil(listeningLine, lines, log) {
+		close(e.listening)
+	}
+	if copyUntil(bootedLine, lines, log) {
+		close(e.booted)
+	}
+	io.Copy(log, lines)
+}
+
+// copyUntil copies lines to log until one ends with marker. It returns false if the input ends first.
+func copyUntil(marker string, lines *bufio.Reader, log io.Writer) bool {
+	for {
+		line, err := lines.ReadString('\n')
+		if before, found := strings.CutSuffix(strings.TrimSpace(line), marker); found {
+			io.WriteString(log, before)
+			return true
+		}
+		io.WriteString(log, line)
+		if err != nil {
+			return false
+		}
+	}
+}
+
+// await waits until the node has reached a step of its boot.
+func (e *erl) await(step <-chan struct{}) error {
+	select {
+	case <-step:
+		return nil
+	case <-e.exited:
+		return errors.New("it exited; see its output in the test's log")
+	}
+}
+
+// stop calls init:stop on the node, and waits for it to exit.
+func (e *erl) stop() error {
+	io.WriteString(e.stdin, "stop.\n") // fails only if the node has already exited
+	select {
+	case <-e.exited:
+		return nil
+	case <-time.After(stopTime):
+		return fmt.Errorf("it did not exit within %v", stopTime)
+	}
+}
+
+// kill kills the node unless it has exited, and waits for it.
+func (e *erl) kill() {
+	e.process.Kill()
+	e.stdin.Close() // in case the process was only a wrapper
+	<-e.exited
+}
