@@ -14,14 +14,13 @@ import (
 )
 
 // This program connects to the nodes on its host, and prints those that join and leave until it is interrupted. To try
-// it, run erl -name shop@127.0.0.1 -setcookie secret.
+// it, run erl -name shop@127.0.0.1.
 func Example_cluster() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 
 	n, err := node.Start(ctx, node.Config{
 		Name:       "go@127.0.0.1",
-		Cookie:     "secret",
 		Topologies: strategy.Sources(&epmd.Strategy{Local: true}),
 	})
 	if err != nil {

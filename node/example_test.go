@@ -17,7 +17,7 @@ import (
 // This example starts a node, calls a function on an Elixir node and sends a message to a process there.
 func Example() {
 	ctx := context.Background()
-	n, err := node.Start(ctx, node.Config{Name: "go@127.0.0.1", Cookie: "secret"})
+	n, err := node.Start(ctx, node.Config{Name: "go@127.0.0.1"})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -18,7 +18,7 @@ type Meta struct{ Status string }
 
 func ExamplePubSub() {
 	ctx := context.Background()
-	n, err := node.Start(ctx, node.Config{Name: "go@10.0.0.5", Cookie: "secret"})
+	n, err := node.Start(ctx, node.Config{Name: "go@10.0.0.5"})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-%% erlc examples/client/stock.erl && erl -name shop@127.0.0.1 -setcookie secret -run stock start
+%% erlc examples/client/stock.erl && erl -name shop@127.0.0.1 -run stock start
 -module(stock).
 -behaviour(gen_server).
 -export([start/0, init/1, handle_call/3, handle_cast/2]).

@@ -1,4 +1,4 @@
-# iex --name shop@127.0.0.1 --cookie secret examples/client/stock.ex
+# iex --name shop@127.0.0.1 examples/client/stock.ex
 # iex> Stock.start_link([])
 defmodule Stock do
   use GenServer

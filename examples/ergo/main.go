@@ -1,9 +1,9 @@
 // Command ergo runs an Ergo application on a Go node. Its supervisor starts a pool of actors that count words, and an
 // actor that logs which nodes join and leave:
 //
-//	go run ./examples/ergo --name ergo@127.0.0.1 --cookie secret
+//	go run ./examples/ergo --name ergo@127.0.0.1
 //
-// Elixir calls the pool like a GenServer. In a shell started with iex --name shop@127.0.0.1 --cookie secret:
+// Elixir calls the pool like a GenServer. In a shell started with iex --name shop@127.0.0.1:
 //
 //	iex> GenServer.call({:words, :"ergo@127.0.0.1"}, %{text: "to be or not to be"})
 //	{:ok, %{"be" => 2, "not" => 1, "or" => 1, "to" => 2}}

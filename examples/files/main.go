@@ -1,9 +1,9 @@
 // Command files has functions that take uploads, and one that returns a download:
 //
-//	go run ./examples/files --name files@127.0.0.1 --cookie secret
+//	go run ./examples/files --name files@127.0.0.1
 //
-//	$ gonode client files@files@127.0.0.1 --cookie secret --module Shop.Files > examples/files/files.ex
-//	$ iex --name shop@127.0.0.1 --cookie secret -r examples/files/files.ex
+//	$ gonode client files@files@127.0.0.1 --module Shop.Files > examples/files/files.ex
+//	$ iex --name shop@127.0.0.1 -r examples/files/files.ex
 //	iex> Shop.Files.checksum(File.stream!("README.md", 65_536))
 //	iex> Shop.Files.total(Stream.map(1..100_000, &%{sku: "tea-#{&1}", cents: 100}))
 //	{:ok, 10000000}

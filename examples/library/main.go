@@ -1,7 +1,7 @@
 // Command library is the service of docs/erlang.md. It exchanges records, calendar tuples and proplists with an Erlang
 // application:
 //
-//	go run ./examples/library --name library@127.0.0.1 --cookie secret
+//	go run ./examples/library --name library@127.0.0.1
 package main
 
 import (

@@ -1,9 +1,9 @@
 // Command prices serves functions that return iterators, which Elixir consumes as streams:
 //
-//	go run ./examples/prices --name prices@127.0.0.1 --cookie secret
+//	go run ./examples/prices --name prices@127.0.0.1
 //
-//	$ gonode client prices@prices@127.0.0.1 --cookie secret --module Shop.Prices > examples/prices/prices.ex
-//	$ iex --name shop@127.0.0.1 --cookie secret -r examples/prices/prices.ex
+//	$ gonode client prices@prices@127.0.0.1 --module Shop.Prices > examples/prices/prices.ex
+//	$ iex --name shop@127.0.0.1 -r examples/prices/prices.ex
 //	iex> Shop.Prices.export("berlin") |> Enum.take(2)
 //	[%{sku: "tea-1", cents: 101}, %{sku: "tea-2", cents: 102}]
 //	iex> for step <- Shop.Prices.raise_by(10), do: IO.inspect(step)

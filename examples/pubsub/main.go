@@ -1,7 +1,7 @@
 // Command pubsub subscribes to a topic of a Phoenix application (room.ex), and echoes each message in upper
 // case:
 //
-//	go run ./examples/pubsub --name pubsub@127.0.0.1 --cookie secret --strategy epmd --hosts shop@127.0.0.1
+//	go run ./examples/pubsub --name pubsub@127.0.0.1 --strategy epmd --hosts shop@127.0.0.1
 package main
 
 import (

@@ -1,4 +1,4 @@
-# iex --name shop@127.0.0.1 --cookie secret -S mix   # in a Phoenix application that contains this file
+# iex --name shop@127.0.0.1 -S mix   # in a Phoenix application that contains this file
 # iex> Room.start_link([])
 # iex> Room.say("hello")
 defmodule Room do

@@ -1,8 +1,8 @@
 // Command service converts Markdown to HTML for Elixir and Erlang. Copy this directory to start your own service:
 //
-//	GONODE_COOKIE=secret go run ./examples/service --name service@127.0.0.1 --app-max-length 5000
+//	go run ./examples/service --name service@127.0.0.1 --app-max-length 5000
 //
-// Then, in iex --name a@127.0.0.1 --cookie secret:
+// Then, in iex --name a@127.0.0.1:
 //
 //	iex> GenServer.call({:markdown, :"service@127.0.0.1"}, %{text: "# hi"})
 //	{:ok, "<h1>hi</h1>"}

@@ -1,5 +1,5 @@
 %% erlc events/erlang/gonode/src/*.erl examples/subscribe/subscriber.erl
-%% erl -name shop@127.0.0.1 -setcookie secret
+%% erl -name shop@127.0.0.1
 %% 1> subscriber:start('subscribe@127.0.0.1').
 %%
 %% Prints the visible nodes that a Go node reports. It can start before the Go node, or before its

@@ -1,6 +1,6 @@
 // Command thumbnails resizes PNG images for callers in Elixir (thumbnails.ex) and Erlang (thumbnails.erl):
 //
-//	go run ./examples/thumbnails --name thumbnails@127.0.0.1 --cookie secret --http 9140
+//	go run ./examples/thumbnails --name thumbnails@127.0.0.1 --http 9140
 package main
 
 import (

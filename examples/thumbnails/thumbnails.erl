@@ -1,4 +1,4 @@
-%% erlc examples/thumbnails/thumbnails.erl && erl -name shop@127.0.0.1 -setcookie secret
+%% erlc examples/thumbnails/thumbnails.erl && erl -name shop@127.0.0.1
 %% 1> {ok, Png} = file:read_file("photo.png"), thumbnails:shrink(Png, 200).
 -module(thumbnails).
 -export([shrink/2, shrink/3]).

@@ -1,4 +1,4 @@
-# iex --name shop@127.0.0.1 --cookie secret examples/thumbnails/thumbnails.ex
+# iex --name shop@127.0.0.1 examples/thumbnails/thumbnails.ex
 # iex> Thumbnails.shrink(File.read!("photo.png"), 200)
 defmodule Thumbnails do
   @doc "Resizes a PNG. Tries the nodes in order, skipping those that are down or shutting down."

@@ -1,4 +1,4 @@
-%% erlc examples/worker/worker.erl && erl -name shop@127.0.0.1 -setcookie secret
+%% erlc examples/worker/worker.erl && erl -name shop@127.0.0.1
 %% 1> worker:start_link('worker@127.0.0.1', self(), 5).
 -module(worker).
 -behaviour(supervisor).

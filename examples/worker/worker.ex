@@ -1,4 +1,4 @@
-# iex --name shop@127.0.0.1 --cookie secret examples/worker/worker.ex
+# iex --name shop@127.0.0.1 examples/worker/worker.ex
 # iex> Supervisor.start_link([{Worker, [:"worker@127.0.0.1", self(), 5]}], strategy: :one_for_one)
 #
 # While the Go node is down, each restart fails immediately. Give the worker its own supervisor, and choose max_restarts

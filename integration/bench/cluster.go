@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -15,7 +16,7 @@ import (
 	"gonode/integration/beam"
 )
 
-const cookie = "bench"
+var cookie = rand.Text()
 
 // cluster manages the nodes for one round of the benchmark. They share an epmd.
 type cluster struct {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"log/slog"
 
@@ -14,12 +15,13 @@ import (
 )
 
 const (
-	cookie = "secret"
 	goName = "go@127.0.0.1"
 	aName  = "a@127.0.0.1"
 	bName  = "b@127.0.0.1"
 	cName  = "c@127.0.0.1"
 )
+
+var cookie = rand.Text()
 
 func erlangNames() []string { return []string{aName, bName, cName} }
 

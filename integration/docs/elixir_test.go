@@ -102,7 +102,7 @@ func TestFirstExampleInCallingGoDocWorks(t *testing.T) {
 				session.WriteString(block)
 			}
 		}
-		follow(&harness.Newcomer{C: c}, session.String())
+		follow(harness.WithoutCookie(c), session.String())
 	})
 }
 

@@ -28,6 +28,6 @@ func TestErlangDocWorks(t *testing.T) {
 		for _, block := range manual.Blocks(inRelease, "erlang") {
 			require.Contains(t, example, block)
 		}
-		follow(&harness.Newcomer{C: c}, strings.ReplaceAll(strings.Join(manual.Blocks(session, "console|erlang"), ""), "$ ", "$ exec "))
+		follow(harness.WithoutCookie(c), strings.ReplaceAll(strings.Join(manual.Blocks(session, "console|erlang"), ""), "$ ", "$ exec "))
 	})
 }

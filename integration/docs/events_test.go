@@ -85,7 +85,7 @@ func TestSubscriberExamplesSurviveGoNodeRestart(t *testing.T) {
 	harness.WithElixir(t, func(t *testing.T, c *harness.Cluster) {
 		command, _, _ := strings.Cut(harness.ReadFile(t, "examples/subscribe/subscriber.ex"), "\n")
 		iex := harness.Newcomer{C: c}
-		iex.Run(strings.NewReplacer("# ", "MIX_BUILD_ROOT='"+t.TempDir()+"' exec ", "secret", harness.Cookie).Replace(command))
+		iex.Run(strings.NewReplacer("# ", "MIX_BUILD_ROOT='"+t.TempDir()+"' exec ", " -S ", " --cookie "+harness.Cookie+" -S ").Replace(command))
 		iex.Says(`Supervisor.start_link([{Subscriber, :"subscribe@127.0.0.1"}], strategy: :one_for_one, max_restarts: 0)`, "{:ok, #PID")
 		erl := c.Beam("erl", harness.Hidden, harness.CodePath(c.CompileErlangLibrary()))
 		loadExample(t, erl, "subscribe/subscriber.erl")

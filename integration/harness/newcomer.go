@@ -2,6 +2,7 @@ package harness
 
 import (
 	"io"
+	"os"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -17,6 +18,24 @@ type Newcomer struct {
 	Erl   *Program // the last command that started erl or iex
 	stdin io.Writer
 	Flags string // added to GOFLAGS
+	env   []string
+}
+
+// WithoutCookie returns a Newcomer who has never started a node: the home directory is empty, and no variable holds a cookie.
+func WithoutCookie(c *Cluster) *Newcomer {
+	c.T.Helper()
+	env := []string{"HOME=" + c.T.TempDir(), "GONODE_COOKIE="}
+
+	// The go command keeps its caches and settings.
+	names := []string{"GOCACHE", "GOMODCACHE", "GOPATH", "GOENV"}
+	values, err := exec.Command("go", append([]string{"env"}, names...)...).Output()
+	require.NoError(c.T, err)
+	for i, value := range strings.Split(strings.TrimSuffix(string(values), "\n"), "\n") {
+		env = append(env, names[i]+"="+value)
+	}
+	config, err := os.UserConfigDir()
+	require.NoError(c.T, err)
+	return &Newcomer{C: c, env: append(env, "XDG_CONFIG_HOME="+config)}
 }
 
 // Run starts a shell command in the root of the repository.
@@ -26,6 +45,7 @@ func (n *Newcomer) Run(command string) *Program {
 	p := n.C.Shell(command, func(cmd *exec.Cmd) {
 		cmd.Dir = Root
 		cmd.Env = append(cmd.Env, "GOFLAGS=-buildvcs=false "+n.Flags, "TERM=dumb")
+		cmd.Env = append(cmd.Env, n.env...)
 		var err error
 		stdin, err = cmd.StdinPipe()
 		require.NoError(n.C.T, err)
