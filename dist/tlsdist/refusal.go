@@ -74,8 +74,3 @@ func (t *TLS) Refused() []string {
 
 // acceptsNobody reports whether a server with these options requires a certificate that it never requests.
 func (o options) acceptsNobody() bool { return o.required && !o.verify }
-
-// Warnings returns the same messages as [TLS.Refused].
-//
-// Deprecated: Use Refused.
-func (t *TLS) Warnings() []string { return t.Refused() }
