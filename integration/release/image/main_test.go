@@ -17,7 +17,7 @@ func TestParseAcceptsOnlyInstructionsOfOurDockerfile(t *testing.T) {
 	require.Equal(t, "/gonode", path)
 	require.Equal(t, config{
 		User: "65532:65532", ExposedPorts: map[string]struct{}{"9100/tcp": {}, "4369/tcp": {}},
-		Env:        []string{"GONODE_LISTEN=0.0.0.0:9100"},
+		Env:        []string{"GONODE_LISTEN=9100"},
 		Entrypoint: []string{"/gonode"}, Cmd: []string{"run"},
 		Labels: map[string]string{
 			"org.opencontainers.image.title":       "gonode",
