@@ -8,8 +8,10 @@ import (
 	"testing"
 )
 
-// fixedCookie matches a flag, variable or Go field that is given a literal cookie.
-var fixedCookie = regexp.MustCompile(`(-setcookie|--cookie)[ =]["']?[a-z]|(COOKIE|=cookie)=["']?[a-z]|Cookie: +"|echo \w+ > \S*cookie`)
+// fixedCookie matches a flag, variable or Go field that is given a literal cookie, and any cookie in kubectl's arguments.
+var fixedCookie = regexp.MustCompile(
+	`(-setcookie|--cookie)[ =]["']?[a-z]|COOKIE=["']?[a-z]|Cookie: +"|echo \w+ > \S*cookie|--from-literal=cookie`,
+)
 
 // TestRecipesPublishNoCookie checks the text that users copy. Erlang listens on all interfaces, so anyone on their network
 // could run code on a node with a published cookie.
