@@ -27,8 +27,10 @@ func TestSelf(t *testing.T) {
 func TestSecretsAreNotInherited(t *testing.T) {
 	t.Setenv("GONODE_COOKIE", "secret")
 	t.Setenv("RELEASE_COOKIE", "secret")
+	t.Setenv("GONODE_COOKIE_FILE", "/etc/gonode/cookie")
 	t.Setenv("GONODE_NAME", "go@127.0.0.1")
 	for _, env := range [][]string{Environ(), Detached([]string{os.Args[0]}).Env} {
+		require.Contains(t, env, "GONODE_COOKIE_FILE=/etc/gonode/cookie")
 		require.Contains(t, env, "GONODE_NAME=go@127.0.0.1")
 		require.NotContains(t, env, "GONODE_COOKIE=secret")
 		require.NotContains(t, env, "RELEASE_COOKIE=secret")
