@@ -55,7 +55,7 @@ func (p *Parent) Configure(ctx context.Context, cfg *node.Config) {
 	if !registered {
 		cfg.EPMD = epmd.None
 	}
-	hasRandomPort := cfg.Listen == "" || strings.HasSuffix(cfg.Listen, ":0")
+	hasRandomPort := cfg.Listen == "" || cfg.Listen == "0" || strings.HasSuffix(cfg.Listen, ":0")
 	switch {
 	case cfg.Listener != nil: // it takes precedence over Listen
 	case hasRandomPort && !registered: // no node could find the port, and the parent may have none
