@@ -84,10 +84,13 @@ func (n connHandler) Signal(c *peers.Conn, sig *dist.Signal) error {
 // Down publishes the nodedown event and notifies discovery. Local links and monitors have already fired.
 func (n connHandler) Down(c *peers.Conn, err error) {
 	n.ergo.Down(c)
-	n.hub.Publish(events.NodeDown{
-		Node: string(c.Name), Hidden: c.Hidden(), Visitor: c.Visitor(), Creation: c.Hello().Creation, ConnectionID: c.ID,
-		Reason: dist.Reason(err), Err: err,
-	})
+	// If this node is stopping, the peer isn't down. Subscribers see their subscriptions end instead.
+	if !errors.Is(err, peers.ErrStopping) {
+		n.hub.Publish(events.NodeDown{
+			Node: string(c.Name), Hidden: c.Hidden(), Visitor: c.Visitor(), Creation: c.Hello().Creation, ConnectionID: c.ID,
+			Reason: dist.Reason(err), Err: err,
+		})
+	}
 	switch {
 	case errors.Is(err, dist.ErrHostTimeout):
 		n.engine.HostTimedOut(string(c.Name))

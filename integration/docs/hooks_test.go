@@ -15,7 +15,7 @@ import (
 )
 
 // The test runs the first hook in docs/events.md beside one that records every nodedown.
-func TestHookExampleSkipsTheShutdownOfTheGoNode(t *testing.T) {
+func TestHookExampleDoesNotRunWhenGoNodeStops(t *testing.T) {
 	needs.Docs(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
 		example, _, _ := strings.Cut(manual.Blocks(harness.ReadFile(t, "docs/events.md"), "sh")[0], "\n")
@@ -32,7 +32,7 @@ func TestHookExampleSkipsTheShutdownOfTheGoNode(t *testing.T) {
 		g.Prints("up .*shop@")
 		g.Stop(syscall.SIGTERM)
 
-		require.Equal(t, "connection_closed\nshutdown\n", read("all"))
+		require.Equal(t, "connection_closed\n", read("all"))
 		require.Equal(t, "shop@127.0.0.1 is down: connection_closed\n", read("example"))
 	})
 }

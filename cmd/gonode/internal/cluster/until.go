@@ -99,9 +99,6 @@ func (c *tracker) update(ev eventjson.Event) bool {
 		c.up[ev.Node] = ev.Hidden == nil || !*ev.Hidden
 		delete(c.unknown, ev.Node)
 	case eventjson.NodeDown:
-		if ev.Reason != nil && *ev.Reason == "shutdown" { // the watched node is stopping, not this member
-			return false
-		}
 		delete(c.up, ev.Node)
 		if ev.Node == c.node {
 			c.gone = true

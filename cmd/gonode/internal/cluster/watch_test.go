@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"ergo.services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
 	"gonode/events"
@@ -21,7 +20,7 @@ func TestUntilConditionIsMetByExpectedEvent(t *testing.T) {
 	a, b := events.NodeUp{Node: "a@h"}, events.NodeUp{Node: "b@h"}
 	hidden, missed := events.NodeUp{Node: "h@h", Hidden: true}, events.Skipped{}
 	gone, synced := events.NodeDown{Node: "a@h"}, events.Synced{}
-	stopping, restarted := events.NodeDown{Node: "a@h", Reason: gen.Atom("shutdown")}, events.Skipped{Count: 1}
+	restarted := events.Skipped{Count: 1}
 	for _, tt := range []struct {
 		text   string
 		events []events.Event
@@ -41,8 +40,8 @@ func TestUntilConditionIsMetByExpectedEvent(t *testing.T) {
 		{"down b@h", []events.Event{synced, b, missed, a, synced}, 5},
 		{"down b@h", []events.Event{synced, missed, a, synced}, 0},
 		{"members>=1", []events.Event{synced, hidden, a}, 3},
-		{"down a@h", []events.Event{a, synced, stopping, restarted, synced, a, gone}, 7},
-		{"members<1", []events.Event{a, synced, stopping, restarted, synced, a, gone}, 7},
+		{"down a@h", []events.Event{a, synced, restarted, synced, a, gone}, 6},
+		{"members<1", []events.Event{a, synced, restarted, synced, a, gone}, 6},
 		{"members=1", []events.Event{a, b, synced, restarted, synced, a, b, gone}, 8},
 		{"members>=2", []events.Event{a, synced, restarted, synced, b, a}, 6},
 	} {

@@ -55,7 +55,7 @@ flags except --demo-for, --epmd-port, --output and --color.`
 		"  gonode run --name go@10.1.2.3 --strategy dns -O query=app.internal --form\n" +
 		"  gonode run -f /etc/gonode.yaml --set max_calls=100\n" +
 		"  gonode run --name go@db3.example.org --listen :9100 -o json\n" +
-		"  gonode run --http 9140 --hook 'nodedown=test \"$GONODE_EVENT_REASON\" = shutdown || logger \"$GONODE_EVENT_NODE is gone\"'\n" +
+		"  gonode run --http 9140 --hook 'nodedown=logger \"$GONODE_EVENT_NODE is gone\"'\n" +
 		"  gonode run --demo"
 	fs := cmd.Flags()
 	out.Add(fs)
