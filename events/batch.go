@@ -20,6 +20,7 @@ type subscriber struct {
 	pid           gen.PID
 	options       options
 	awaitsOwnNode bool // it subscribed while its node was down, so it receives that node's next nodeup
+	replays       bool // its backlog holds a replay
 	removed       bool
 
 	group  *group // its group as of the latest batch, or nil
@@ -67,6 +68,8 @@ type batch struct {
 	catchUps  []catchUp
 	calls     []*call // calls to reply to once the batch has been delivered
 }
+
+func (b *batch) isEmpty() bool { return len(b.detached)+len(b.published)+len(b.catchUps) == 0 }
 
 // catchUp holds the messages that bring a pending subscriber up to date before it joins its group.
 type catchUp struct {
@@ -124,6 +127,10 @@ func (f *feed) canSend() bool { return len(f.subscribers) > 0 && !f.suspended &&
 
 // nextBatch moves queued events from the backlogs into a new batch. It returns nil if there is nothing to send.
 func (f *feed) nextBatch() *batch {
+	if f.outage.needsLinkTest {
+		f.outage.needsLinkTest = false
+		return &batch{id: f.core.newID()}
+	}
 	b := &batch{id: f.core.newID(), detached: f.detached, published: make(map[*group]etf.List)}
 	f.detached = nil
 	for _, sub := range b.detached {
@@ -137,7 +144,7 @@ func (f *feed) nextBatch() *batch {
 	for f.pending.Len() > 0 && len(b.catchUps) < maxCatchUps {
 		f.addCatchUp(b, f.pending.Front().Value.(*subscriber))
 	}
-	if len(b.detached)+len(b.published)+len(b.catchUps) == 0 {
+	if b.isEmpty() {
 		return nil
 	}
 	return b
@@ -157,6 +164,7 @@ func (f *feed) leaveGroup(sub *subscriber) {
 func (f *feed) addCatchUp(b *batch, sub *subscriber) {
 	f.pending.Remove(sub.pending)
 	sub.pending = nil
+	sub.replays = false
 	b.catchUps = append(b.catchUps, catchUp{sub, takeMessages(&sub.backlog, sub.options)})
 	for _, c := range sub.calls {
 		b.calls = append(b.calls, f.core.complete(c)) // compute the result now, so that it matches the events in this batch

@@ -26,6 +26,7 @@ const (
 
 // feed delivers events to the subscribers on one node, and exists as long as there are any. This file manages the
 // lifetime of subscriptions and decides when the feed can send. batch.go builds the batches, and relay.go delivers them.
+// outage.go keeps an outage of this node from looking like an outage of the others.
 //
 // The fields connected, suspended and mayHaveRestarted put a feed into one of four states:
 //
@@ -42,6 +43,8 @@ const (
 //	checking   true        true        true
 //	resuming   true        true        false
 //	sending    true        false       false
+//
+// After this node was cut off, resuming can take up to rejoinWait longer.
 //
 // A new feed is sending if its node is up, and down otherwise. A nodedown leads from every state to down, which ends the
 // subscriptions if it lasts for the retention time. The feed of the local node is always sending.
@@ -71,6 +74,8 @@ type feed struct {
 	// mayHaveRestarted is true from a nodedown until a relay reports the node's run, if the creation wouldn't reveal a
 	// restart. The feed stays suspended for that time, because its pids may belong to other processes by now.
 	mayHaveRestarted bool
+
+	outage outage
 
 	groups   map[options]*group
 	pending  list.List     // of *subscriber; see feed.detach
@@ -135,6 +140,7 @@ func (f *feed) subscribe(pid gen.PID, o options) {
 
 // replay queues a NodeUp for each node that is up.
 func (f *feed) replay(sub *subscriber) {
+	sub.replays = true
 	if f.suspended { // drop queued NodeUp events, because the replay repeats them
 		sub.backlog.dropPairs()
 		sub.backlog.deleteFunc(isNodeUp)
@@ -169,9 +175,13 @@ func (f *feed) publish(ev nodeEvent) {
 			return
 		}
 	case NodeDown:
+		f.checkCutOff(ev)
 		if gen.Atom(ev.Node) == f.node {
 			f.nodeDown(ev)
 			return
+		}
+		if !ev.Visitor { // a visitor never returns
+			f.requestLinkTest()
 		}
 	}
 	for _, g := range f.groups {
@@ -267,7 +277,8 @@ func (f *feed) suspend() {
 	})
 }
 
-// resume starts sending again after a reconnect. Subscribers aren't told about nodes that came and went in the meantime.
+// resume starts sending again after a reconnect. Subscribers aren't told about nodes that came and went in the meantime,
+// or that have returned without a restart.
 func (f *feed) resume() {
 	if f.mayHaveRestarted {
 		// The relay is silent, so a spare one has to report the run. Unlike a reply from rex, its report can't reconnect
@@ -275,13 +286,13 @@ func (f *feed) resume() {
 		f.core.startRelay(f.node, f.id)
 		return
 	}
+	if mayReturn := f.dropMissedEvents(); mayReturn && f.outage.waitLeft > 0 {
+		f.outage.waitLeft -= resumeDelay
+		f.setTimer(resumeDelay, f.resume)
+		return
+	}
+	f.outage = outage{}
 	f.suspended = false
-	for _, g := range f.groups {
-		g.backlog.dropPairs()
-	}
-	for sub := range f.eachPending {
-		sub.backlog.dropPairs()
-	}
 	if !f.hasRelay() {
 		f.requestRelay()
 		return

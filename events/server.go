@@ -29,6 +29,11 @@ import (
 // without a connection. An event in transit can be lost with the connection before the relay has started, and on Go, C and Java
 // nodes, which have no relay. A killed relay is replaced, but events may then repeat.
 //
+// If this node is cut off or paused, its connections to healthy nodes end too. When the subscriber's node has reconnected, the
+// server therefore waits up to three seconds for the others, and omits the nodes that have returned without a restart. Replies
+// wait as well. Subscribers with the option connection_id are still told about each connection. So are all subscribers if the
+// node's epmd module reuses creations, because a restart can't be ruled out then.
+//
 // docs/reference.md lists the server's requests and options, and docs/events.md shows how to subscribe.
 func NewServer(hub *Hub) gen.ProcessFactory {
 	return func() gen.ProcessBehavior { return &server{hub: hub} }

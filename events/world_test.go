@@ -117,9 +117,12 @@ func (w *world) connect(n *simNode) {
 }
 
 // disconnect breaks the connection to a node. Signals in transit are lost.
-func (w *world) disconnect(n *simNode) {
+func (w *world) disconnect(n *simNode, reason gen.Atom) {
 	w.seq++
-	w.hub = append(w.hub, NodeDown{Node: n.up.Node, Hidden: n.up.Hidden, Visitor: n.up.Visitor, ConnectionID: n.up.ConnectionID, Seq: w.seq})
+	w.hub = append(w.hub, NodeDown{
+		Node: n.up.Node, Hidden: n.up.Hidden, Visitor: n.up.Visitor, Creation: n.up.Creation, ConnectionID: n.up.ConnectionID,
+		Reason: reason, Seq: w.seq,
+	})
 	for _, signal := range n.in {
 		signal.lost()
 	}
