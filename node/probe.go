@@ -23,8 +23,8 @@ func (n *Node) probeName(ctx context.Context, listed string) error {
 		return err
 	}
 	if e.Kind == handshake.ErrNotAllowed { // the node accepts no probes
-		if other := n.connectedAt(ctx, listed); other != "" && other != listed {
-			return wrongName(listed, other)
+		if c := n.connectedAt(ctx, listed); c != nil && string(c.Name) != listed {
+			return wrongName(listed, string(c.Name))
 		}
 	}
 	if e.Kind == handshake.ErrTimeout { // the real handshake would only time out again

@@ -97,6 +97,6 @@ func TestInboundConnectionIsRecognizedAtItsAddress(t *testing.T) {
 	require.NoError(t, shop.Connect(testContext(t), n.Name()))
 	next[events.NodeUp](t, changes)
 
-	require.Equal(t, shop.Name(), n.connectedAt(t.Context(), "shop@10.0.0.6"))
-	require.Empty(t, n.connectedAt(t.Context(), "jobs@10.0.0.6"))
+	require.EqualValues(t, shop.Name(), n.connectedAt(t.Context(), "shop@10.0.0.6").Name)
+	require.Nil(t, n.connectedAt(t.Context(), "jobs@10.0.0.6"))
 }

@@ -69,7 +69,7 @@ func TestExplainShowsNameUnderWhichNodeWasListed(t *testing.T) {
 	s := newScript()
 	s.publish("dns", strategy.Set{Nodes: strategy.Nodes("A record", "a@10.0.0.1")}, s.epoch)
 	s.core.tick(s.epoch)
-	s.core.dialed("a@10.0.0.1", &OwnNameError{"a@h", errors.New("wrong name")}, s.epoch)
+	s.core.dialed("a@10.0.0.1", &OwnNameError{Name: "a@h", Err: errors.New("wrong name")}, s.epoch)
 	require.Contains(t, s.core.explain("a@h", s.epoch).String(), "wanted by dns, A record, as a@10.0.0.1\n")
 }
 
