@@ -233,6 +233,8 @@ func (c *core) checkTargets() error {
 		isOrphan := func(w Want) bool { return c.sources[w.Source] == nil }
 		meshLast := func(a, b Want) int { return falseFirst(a.Source == meshName, b.Source == meshName) }
 		switch {
+		case t.up != (c.connected[name] == t):
+			return fmt.Errorf("core.connected is wrong about %s", name)
 		case t.up && (t.attempts > 0 || t.lastErr != nil):
 			return fmt.Errorf("%s is up, but has failed dials", name)
 		case slices.ContainsFunc(t.wants, isOrphan), !slices.IsSortedFunc(t.wants, meshLast):
