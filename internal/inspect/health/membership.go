@@ -49,7 +49,8 @@ const (
 //
 // A name that a strategy has read from epmd isn't listed by name. But DNS and Kubernetes list a host because it runs a member,
 // so a node there counts as listed, unless it joins later, runs no application, and has a member with another role beside it.
-// A node that matches a basename other than * always counts as listed.
+// A node that matches a basename other than * always counts as listed. If a node without an application had such a host to
+// itself, its loss is reported only after 45 seconds, and not at all if a node with another role comes up there (scripts.go).
 //
 // # Crash loops
 //
@@ -76,6 +77,7 @@ func (r *Membership) Update(now time.Time, nodes []*Node, listed map[string]bool
 	r.ageCrashes(now)
 	left, crashed := r.recordNodes(now, nodes)
 	r.assignApplications()
+	r.sortOutScripts(now)
 	r.sortOutVisitors(now)
 	for m := range r.all {
 		m.listed = m.isNamed() && listed[m.node.Name]
@@ -144,7 +146,10 @@ func (r *Membership) count(now time.Time) {
 		m.standsInFor = nil
 	}
 	for _, lost := range slices.SortedFunc(maps.Values(r.gone), byUrgency) {
-		lost.hasStandIn = false
+		lost.hasStandIn = lost.awaitsSuccessor
+		if lost.awaitsSuccessor {
+			continue
+		}
 		if lost.excused || lost.listed || !lost.downSince.IsZero() {
 			continue
 		}

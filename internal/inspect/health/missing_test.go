@@ -114,7 +114,7 @@ func TestLostNodesAreMissingUntilReplaced(t *testing.T) {
 		{"a shell visits the host of a crashed node", []string{"0 : a1@dns", "1 : ", "2 : x1@dns", "3 : "}, "a1@dns"},
 		{"a new worker on a listed host is killed", []string{"0 : a1@dns", "1 : a1@dns a-worker@dns", "2 : a1@dns"}, "a-worker@dns"},
 		{"a new application on a listed host is killed", []string{"0 : a1@dns", "1 : a1@dns b1@dns", "2 : a1@dns"}, "b1@dns"},
-		{"the only node of a listed host is killed", []string{"0 : a1@dns", "1 : a1@dns x1@dns2", "2 : a1@dns"}, "x1@dns2"},
+		{"the only node of a listed host is killed", []string{"0 : a1@dns", "1 : a1@dns x1@dns2", "2 : a1@dns", "3 : a1@dns"}, "x1@dns2"},
 		{"a runner ends", []string{"0 : a1", "1 a2 b1: a1 a2 b1", "2 : a1", "60 : a1"}, ""},
 		{"blue and green", []string{"0 : a1 a2", "1 a1 a2: a1 a2 a-green1 a-green2", "2 : a-green1 a-green2", "15 : a-green1 a-green2"}, ""},
 		{"blue is killed", []string{"0 : a1 a2", "1 : a1 a2 a-green1 a-green2", "2 : a-green1 a-green2", "12 : a-green1 a-green2"}, ""},
