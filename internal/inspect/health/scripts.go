@@ -36,13 +36,16 @@ func (r *Membership) mayBeScript(lost *member) bool {
 		return false
 	}
 	for other := range r.all {
+		if other.role == lost.role && r.isNeighbor(other, lost) { // it has restarted under another name
+			return false
+		}
 		if other == lost || other.visitor {
 			continue
 		}
 		if other.role == lost.role && !other.looksLikeScript(hasApplications) { // it was a replica, and may have been booting
 			return false
 		}
-		if r.isNeighbor(other, lost) && !other.mayFollow(lost) { // it didn't have the host to itself, or is restarting
+		if r.isNeighbor(other, lost) && !other.mayFollow(lost) { // it didn't have the host to itself
 			return false
 		}
 	}

@@ -37,12 +37,14 @@ func TestScriptBeforeTheRealNodeIsNotMissing(t *testing.T) {
 			at := now.Add(time.Duration(i) * 15 * time.Second)
 			before := running
 			running = map[string]*Node{}
+			listed := map[string]bool{} // the names in epmd
 			for name := range strings.FieldsSeq(step) {
+				listed[name] = true
 				if running[name] = before[name]; running[name] == nil {
 					running[name] = nodeOnListedHost(name, at)
 				}
 			}
-			r.Update(at, slices.Collect(maps.Values(running)), nil)
+			r.Update(at, slices.Collect(maps.Values(running)), listed)
 			found := Find(Cluster{Gone: r.Gone(at), Crashes: r.Crashes(at)})
 			if slices.ContainsFunc(found, func(p Problem) bool { return p.Level == Bad }) {
 				got += "!"
