@@ -1,14 +1,17 @@
 %% Evaluates a program, file by file. This is the first thing that a node evaluates for gonode.
 %%
-%% Input:   Program - {Text, Needs, Defines} for each file, with the names of variables
+%% Input:   Program - {Code, Needs, Defines} for each file, with the names of variables. Code is
+%%          its text, or its syntax tree in the external term format.
 %% Input:   Inputs - a map with the variables that the Go node supplies
 %% Defines: Evaluate
 %% Result:  The value of the last file.
-%% Cost:    Scanning and parsing the files, which come without comments. No code is loaded.
+%% Cost:    Parsing the files that come as text, which has no comments. No code is loaded.
 
-Evaluate = fun Evaluate([{Text, Needs, Defines} | Files], Variables) ->
-    {ok, Tokens, _} = erl_scan:string(unicode:characters_to_list(Text)),
-    {ok, Forms} = erl_parse:parse_exprs(Tokens),
+Evaluate = fun Evaluate([{Code, Needs, Defines} | Files], Variables) ->
+    {ok, Forms} = case binary:first(Code) of
+        131 -> {ok, binary_to_term(Code)};
+        _ -> erl_parse:parse_exprs(element(2, erl_scan:string(unicode:characters_to_list(Code))))
+    end,
     %% erl_eval requires sorted bindings. Its exprs/2 would also run erl_lint, which is slow.
     Bindings = lists:keysort(1, maps:to_list(maps:with(Needs, Variables))),
     {value, Value, Bound} = erl_eval:exprs(Forms, Bindings, none),

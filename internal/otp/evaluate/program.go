@@ -15,10 +15,10 @@ import (
 
 // shared has the files that every program may use.
 //
-//go:embed *.erl
+//go:embed *.erl syntax
 var shared embed.FS
 
-//go:embed evaluate.erl
+//go:embed syntax/evaluate.erl.bin
 var evaluator []byte
 
 // evaluatorName is the file that evaluates all others. It is already running when a program uses it.
@@ -54,9 +54,11 @@ func (l *linker) add(name string) error {
 		return nil
 	}
 	l.added[name] = true
-	text, err := fs.ReadFile(l.source, name)
+	files := l.source
+	text, err := fs.ReadFile(files, name)
 	if errors.Is(err, fs.ErrNotExist) {
-		text, err = shared.ReadFile(name)
+		files = shared
+		text, err = fs.ReadFile(files, name)
 	}
 	if err != nil {
 		return err
@@ -68,7 +70,7 @@ func (l *linker) add(name string) error {
 		}
 	}
 	l.inputs = append(l.inputs, header.Inputs...)
-	l.files = append(l.files, etf.Tuple{compact(text), atoms(header.Needs()), atoms(header.Defines)})
+	l.files = append(l.files, etf.Tuple{codeOf(files, name, Compact(text)), atoms(header.Needs()), atoms(header.Defines)})
 	return nil
 }
 
@@ -80,9 +82,9 @@ func atoms(names []string) etf.List {
 	return list
 }
 
-// compact returns a file without indentation and lines of comments, so that a node doesn't have to scan them. The result
+// Compact returns a file without indentation and lines of comments, so that a node doesn't have to scan them. The result
 // ends with a period.
-func compact(text []byte) []byte {
+func Compact(text []byte) []byte {
 	code := make([]byte, 0, len(text))
 	for line := range bytes.Lines(text) {
 		line = bytes.TrimLeft(line, " \t\r\n")
