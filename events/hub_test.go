@@ -446,7 +446,7 @@ func TestVisitorEventsRequireOption(t *testing.T) {
 	require.False(t, h.Subscribe(t.Context(), Since(0), Visitors()).Resumed())
 }
 
-// visit publishes the NodeUp and NodeDown of a hidden connection, as a probe causes them.
+// visit publishes the NodeUp and NodeDown of a hidden connection.
 func visit(h *Hub, node string, visitor bool) {
 	h.Publish(NodeUp{Node: node, Hidden: true, Visitor: visitor})
 	h.Publish(NodeDown{Node: node, Hidden: true, Visitor: visitor})

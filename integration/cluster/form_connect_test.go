@@ -12,23 +12,29 @@ import (
 	"gonode/strategy/form"
 )
 
+// newAsker starts a hidden Go node called go, which runs only the requests of the test.
+func newAsker(c *harness.Cluster) form.Asker {
+	g := c.GoNode("go", func(cfg *node.Config) { cfg.Hidden = true })
+	return form.Asker{RPC: g.RPC, Self: g.Name()}
+}
+
 // askToConnect makes a new Go node send a form.Connect request, and returns a channel for the form.Answer.
 func askToConnect(t *testing.T, c *harness.Cluster, from *beam.Node, to ...string) <-chan any {
 	t.Helper()
-	g := c.GoNode("go", func(cfg *node.Config) { cfg.Hidden = true })
+	asker := newAsker(c)
 	request := form.Request{Kind: form.Connect, From: from.Name(), To: named(to...)}
 	answers := make(chan any, 1)
 	go func() { // exits when the request has finished
-		answer, err := form.Asker{RPC: g.RPC, Self: g.Name()}.Ask(t.Context(), request)
+		answer, err := asker.Ask(t.Context(), request)
 		assert.NoError(t, err)
 		answers <- answer
 	}()
 	return answers
 }
 
-// A node joins while another Go node's probe connects it to b. If global learned b's names from a during that time, it
-// would monitor them over the probe, and forget them when the probe closes.
-func TestJoinDuringProbeLosesNoGlobalName(t *testing.T) {
+// A node joins while another Go node's visit connects it to b. If global learned b's names from a during that time, it
+// would monitor them over the visit, and forget them when that closes.
+func TestJoinDuringVisitLosesNoGlobalName(t *testing.T) {
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		a, b, slow, newcomer := c.Beam("a"), c.Beam("b"), c.Beam("slow"), c.Beam("newcomer")
 		nodes := []*beam.Node{a, b, slow, newcomer}

@@ -3,7 +3,6 @@ package cluster
 import (
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"gonode/integration/beam"
@@ -12,64 +11,89 @@ import (
 	"gonode/strategy/form"
 )
 
-// While one member hangs, the probe of a healthy member closes before the application can use it.
-func TestHungMemberKeepsNoOtherProbeOpen(t *testing.T) {
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
-		options := func(o *beam.Options) {
-			o.Args = append(o.Args, "-connect_all", "false", "-kernel", "net_setuptime", "120")
+// aliasesSeen is an Erlang expression that tells whether a probe's handshake has reached a node, which keeps the alias as an atom.
+const aliasesSeen = `lists:any(fun(Index) -> lists:prefix("gonode-probe-", atom_to_list(binary_to_term(<<131, 75, Index:24>>))) end,
+	lists:seq(erlang:system_info(atom_count) - 2000, erlang:system_info(atom_count) - 1))`
+
+func probe(t *testing.T, asker form.Asker, from *beam.Node, isPatient bool, to ...string) form.Answer {
+	t.Helper()
+	answer, err := asker.Ask(harness.Context(t), form.Request{Kind: form.Probe, From: from.Name(), To: named(to...), Patient: isPatient})
+	require.NoError(t, err)
+	return answer
+}
+
+// On every supported release, a probe is half a handshake rather than a port check, and neither node notices it.
+func TestProbeIsHalfAHandshake(t *testing.T) {
+	eachTransport(t, func(t *testing.T, c *harness.Cluster, erlang func(*beam.Options), golang func(*node.Config)) {
+		a, b := c.Beam("a", erlang), c.Beam("b", erlang)
+		g := c.GoNode("go", golang, func(cfg *node.Config) { cfg.Hidden = true })
+		harness.Connect(t, g, a, b)
+		for _, n := range []*beam.Node{a, b} {
+			harness.Eval(t, n, "ok", "gonode_booting:observe()")
 		}
-		a, hung, healthy := c.Beam("a", options), c.Beam("hung", options), c.Beam("healthy", options)
-		g := c.GoNode("go", func(cfg *node.Config) { cfg.Hidden = true })
-		healthy.Eval(t, `Test = self(),
-			register(observer, spawn(fun() ->
-				Test ! {observing, net_kernel:monitor_nodes(true, [{node_type, hidden}])},
-				receive {nodedown, 'a@127.0.0.1', _} -> ok end
-			end)),
-			receive {observing, ok} -> ok end`)
+		harness.Eval(t, b, "false", aliasesSeen)
+
+		asker := form.Asker{RPC: g.RPC, Self: g.Name()}
+		require.Equal(t, named("b"), probe(t, asker, a, true, "b").Reached)
+		harness.Eval(t, b, "true", aliasesSeen)
+		for _, n := range []*beam.Node{a, b} {
+			harness.Eval(t, n, "[]", "gonode_booting:observed()")
+			harness.RequireQuiet(t, n)
+		}
+	})
+}
+
+// A probe of a node that hangs ends at its limit, and leaves no attempt behind that a later connection would have to share.
+func TestProbeOfHungNodeLeavesNoAttempt(t *testing.T) {
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		a, hung := c.Beam("a", func(o *beam.Options) { o.Args = []string{"-kernel", "net_setuptime", "120"} }), c.Beam("hung")
+		asker := newAsker(c)
 		require.NoError(t, hung.Stop())
 
-		probe := form.Request{Kind: form.Probe, From: a.Name(), To: named("hung", "healthy"), Patient: true}
-		answers := make(chan any, 1)
-		go func() { // exits when the probe has finished
-			answer, err := form.Asker{RPC: g.RPC, Self: g.Name()}.Ask(t.Context(), probe)
-			assert.NoError(t, err)
-			answers <- answer.Reached
-		}()
-		harness.EvalWithin(t, healthy, "undefined", "whereis(observer)")
-
-		require.NoError(t, hung.Cont())
-		require.Equal(t, probe.To, harness.Receive(t, answers))
-		harness.EvalWithin(t, a, "['go@127.0.0.1']", "nodes(connected)")
+		require.Empty(t, probe(t, asker, a, false, "hung").Reached)
+		harness.Eval(t, a, "{error,bad_node}", "net_kernel:node_info('hung@127.0.0.1')")
+		harness.EvalWithin(t, a, "[]", "[P || P <- processes(), process_info(P, initial_call) =:= {initial_call, {inet_tcp_dist, do_setup, 7}}]")
 	})
 }
 
-// A process that is always in a call must not keep the probe open until it times out.
-func TestProbeSucceedsDespiteSteadyCaller(t *testing.T) {
+// The handshake ends too early to show these faults, so the Go node compares the nodes' settings. No node logs an intruder.
+func TestProbeComparesCookiesAndAllowLists(t *testing.T) {
+	const bRefusesA = "b@127.0.0.1 doesn't list a@127.0.0.1 in net_kernel:allow/1"
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
-		a, _ := c.Beam("a"), c.Beam("b")
-		g := c.GoNode("go", func(cfg *node.Config) { cfg.Hidden = true })
-		a.Eval(t, `true = net_kernel:hidden_connect_node('b@127.0.0.1'),
-			spawn(fun Call() -> rpc:call('b@127.0.0.1', timer, sleep, [170]), Call() end)`)
-		probe := form.Request{Kind: form.Probe, From: a.Name(), To: named("b")}
-		answer, err := form.Asker{RPC: g.RPC, Self: g.Name()}.Ask(t.Context(), probe)
-		require.NoError(t, err)
-		require.Equal(t, probe.To, answer.Reached)
+		a, b := c.Beam("a"), c.Beam("b")
+		asker := newAsker(c)
+		for _, step := range []struct {
+			on           *beam.Node
+			expr, reason string
+		}{
+			{a, "erlang:set_cookie('b@127.0.0.1', other)", form.DifferentCookies},
+			{b, "erlang:set_cookie('a@127.0.0.1', other)", ""},
+			{b, "net_kernel:allow(['go@127.0.0.1'])", bRefusesA},
+			{b, "net_kernel:allow(['a@127.0.0.1'])", ""},
+			{a, "net_kernel:allow(['go@127.0.0.1'])", "a@127.0.0.1 doesn't list b@127.0.0.1 in net_kernel:allow/1"},
+			{a, "net_kernel:allow(['b@127.0.0.1'])", ""},
+		} {
+			step.on.Eval(t, step.expr)
+			answer := probe(t, asker, a, true, "b")
+			require.Equal(t, step.reason, answer.Reason, step.expr)
+			require.Equal(t, step.reason == "", len(answer.Reached) == 1, step.expr)
+		}
+		harness.Eval(t, a, "['go@127.0.0.1']", "nodes(connected)")
 	})
 }
 
-// A probe closes its connection whatever the application is doing. Here, one process is in a call that never returns, and
-// monitors the clock, which isn't a process.
-func TestProbeClosesConnectionThatIsInUse(t *testing.T) {
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
-		a, _ := c.Beam("a"), c.Beam("b")
-		harness.Eval(t, a, "[]", `B = 'b@127.0.0.1',
-			%s
-			true = net_kernel:hidden_connect_node(B),
-			Silent = spawn(B, timer, sleep, [infinity]),
-			Caller = spawn(fun() -> monitor(time_offset, clock_service), catch gen_server:call(Silent, work, infinity) end),
-			gonode_test:wait(fun() -> process_info(Caller, current_function) =:= {current_function, {gen, do_call, 4}} end),
-			Leave(B),
-			gonode_test:wait(fun() -> nodes(hidden) =:= [] end), %% the socket closes just after its owner has exited
-			nodes(connected)`, harness.ReadFile(t, "internal/otp/evaluate/await.erl")+harness.ReadFile(t, "strategy/form/visit.erl"))
+// If a later release breaks half a handshake, port checks stand in. Here, it fails because it is begun for the wrong kind of names.
+func TestFormWorksWithoutHalfAHandshake(t *testing.T) {
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
+		nodes := []*beam.Node{c.Beam("a"), c.Beam("b"), c.Beam("c")}
+		for _, b := range nodes {
+			b.Eval(t, "sys:replace_state(net_kernel, fun(State) -> put(longnames, false), State end)")
+			recordDowns(t, b)
+		}
+		require.Equal(t, named("b"), probe(t, newAsker(c), nodes[0], false, "b").Failed)
+
+		c.GoNode("former", forming(named("a", "b", "c")...))
+		awaitMesh(t, nodes)
+		requireSteady(t, nodes)
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"gonode/integration/harness"
 	"gonode/integration/needs"
 	"gonode/node"
+	"gonode/strategy/form"
 )
 
 // restrictedCluster is a cluster of nodes a, b, c and d whose settings restrict connections. Connecting all of them
@@ -196,22 +197,16 @@ func TestFormWithSeveralGoNodes(t *testing.T) {
 	})
 }
 
-// This test simulates two Go nodes that probe the same pair of Erlang nodes. The second probe starts while the first
-// probe's connection is still open, and later opens a connection of its own. It must close that connection, or the nodes
-// would stay connected forever.
-func TestOverlappingProbesLeaveNoConnection(t *testing.T) {
+// A visit closes its own connection, but not one that was already open, which may be the application's or another Go node's.
+func TestVisitClosesOnlyItsOwnConnection(t *testing.T) {
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
-		visit := harness.ReadFile(t, "internal/otp/evaluate/await.erl") + harness.ReadFile(t, "strategy/form/visit.erl")
-		a := c.Beam("a")
-		c.Beam("b")
-		harness.Eval(t, a, "{['b@127.0.0.1'],[]}", `B = 'b@127.0.0.1', true = net_kernel:hidden_connect_node(B),
-			%s
-			Leave(B),
-			Kept = nodes(hidden),
-			true = erlang:disconnect_node(B),
-			gonode_test:wait(fun() -> net_kernel:hidden_connect_node(B) end),
-			Leave(B),
-			gonode_test:wait(fun() -> nodes(hidden) =:= [] end), %% the socket closes just after its owner has exited
-			{Kept, nodes(hidden)}`, visit)
+		a, _, _ := c.Beam("a"), c.Beam("b"), c.Beam("c")
+		harness.Eval(t, a, "true", "net_kernel:hidden_connect_node('b@127.0.0.1')")
+		asker := newAsker(c)
+		for _, peer := range []string{"b", "c"} {
+			_, err := asker.Ask(harness.Context(t), form.Request{Kind: form.Visit, From: a.Name(), To: named(peer)})
+			require.NoError(t, err)
+		}
+		harness.EvalWithin(t, a, "['b@127.0.0.1','go@127.0.0.1']", "lists:sort(nodes(connected))")
 	})
 }

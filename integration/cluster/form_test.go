@@ -14,7 +14,6 @@ import (
 	"gonode/integration/beam"
 	"gonode/integration/harness"
 	"gonode/integration/needs"
-	"gonode/internal/testkit/certtest"
 	"gonode/node"
 	"gonode/strategy"
 )
@@ -146,23 +145,6 @@ func TestFormConnectsPlainErlangNodes(t *testing.T) {
 			before := requests(g)
 			time.Sleep(5 * time.Second)
 			require.Equal(t, before, requests(g))
-		}
-	})
-}
-
-// Cluster formation works over TLS, and the probes leave no connections behind.
-func TestFormWorksOverTLS(t *testing.T) {
-	needs.Long(t)
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
-		ca := certtest.New(t)
-		cert := ca.Issue("node.pem", []string{"127.0.0.1"}, certtest.IP("127.0.0.1"))
-		nodes := []*beam.Node{
-			c.Beam("a", harness.MutualTLS(ca, cert)), c.Beam("b", harness.MutualTLS(ca, cert)), c.Beam("c", harness.MutualTLS(ca, cert)),
-		}
-		g := c.GoNode("g", forming(named("a", "b", "c")...), harness.WithCert(ca, cert))
-		awaitMesh(t, nodes)
-		for _, b := range nodes {
-			harness.EvalWithin(t, b, fmt.Sprintf("['%s']", g.Name()), "nodes(hidden)")
 		}
 	})
 }

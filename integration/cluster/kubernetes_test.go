@@ -55,7 +55,7 @@ func TestNewPodIsNotLookedUpBeforeDNSKnowsIt(t *testing.T) {
 	})
 }
 
-// Each joining node probes the visible Go node. That must not move the counters behind GonodeFlapping and GonodeEventsDropped.
+// Each joining node connects to the visible Go node once. That must not move the counters behind GonodeFlapping and GonodeEventsDropped.
 func TestJoiningPodsRaiseNoAlerts(t *testing.T) {
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
 		const reconnects, dropped = "gonode_reconnects_total", "gonode_events_dropped_total"
@@ -75,22 +75,12 @@ func TestJoiningPodsRaiseNoAlerts(t *testing.T) {
 			harness.Eventually(t, "the node has joined", func() bool { return visible.Member(b.Name()).Kind == "visible" })
 			connects += visible.Member(b.Name()).Connects
 		}
-		require.Greater(t, connects, uint64(len(joiners)), "the Go node was probed")
+		require.EqualValues(t, len(joiners), connects)
 		metrics := visible.Metrics()
 		for _, series := range []string{reconnects, dropped} {
 			require.Contains(t, metrics, series)
 			require.Zero(t, metrics[series], series)
 		}
-
-		// A hidden Go node looks like a probe to its peer, so it must count its reconnects itself.
-		flapping := c.GoNode("flapping", func(cfg *node.Config) { cfg.Hidden = true })
-		for range 3 {
-			require.NoError(t, flapping.Connect(harness.Context(t), "go@127.0.0.1"))
-			harness.Eventually(t, "the node is up", func() bool { return visible.Member(flapping.Name()).Status == "up" })
-			require.True(t, flapping.Disconnect("go@127.0.0.1"))
-			harness.Eventually(t, "the node is down", func() bool { return visible.Member(flapping.Name()).Status != "up" })
-		}
-		require.GreaterOrEqual(t, flapping.Stats().Reconnects, uint64(2))
 	})
 }
 

@@ -3,12 +3,12 @@
 -export([exit_reason/3]).
 
 %% Runs Watch on behalf of b@127.0.0.1, with a time limit in milliseconds, and returns the reason with which it exits.
--spec exit_reason(fun((node(), pos_integer(), pos_integer()) -> term()), pos_integer(), stay | disconnect) -> term().
+-spec exit_reason(fun((node(), pos_integer(), non_neg_integer()) -> map()), pos_integer(), stay | disconnect) -> term().
 exit_reason(Watch, Limit, Action) ->
     Owner = 'b@127.0.0.1',
     true = net_kernel:hidden_connect_node(Owner),
     Checks = spawn(fun() -> keep_visiting('c@127.0.0.1') end),
-    Version = erlang:phash2(lists:sort(nodes()), 1 bsl 32) + 1,
+    #{version := Version} = Watch(Owner, Limit, 0),
     {Pid, Monitor} = spawn_monitor(fun() -> Watch(Owner, Limit, Version) end),
     case Action of
         stay ->

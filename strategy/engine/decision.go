@@ -32,10 +32,6 @@ const (
 	KindApart   = "apart"   // the two nodes can't connect to each other
 	KindDoubled = "doubled" // two nodes have the same name
 
-	// KindDisturbed means that another tool is connecting nodes that cannot all reach each other, which causes Erlang to
-	// disconnect healthy nodes.
-	KindDisturbed = "disturbed"
-
 	// KindUnstable means that nodes keep losing their connections after they have been joined.
 	KindUnstable = "unstable"
 )
@@ -64,8 +60,6 @@ func entryOf(d events.Decision) logEntry {
 		return entry(slog.LevelInfo, "pruned a node that is no longer listed")
 	case KindJoined:
 		return entry(slog.LevelInfo, "connected Erlang nodes to each other")
-	case KindDisturbed:
-		return entry(slog.LevelWarn, "another clustering tool is causing healthy nodes to disconnect")
 	case KindUnstable:
 		return entry(slog.LevelWarn, "Erlang nodes keep losing their connections after a join")
 	case KindDoubled:

@@ -84,7 +84,7 @@ func TestWarningAboutNodeThatIsLeftOutReturnsWithItsCause(t *testing.T) {
 
 // The rules of package form decide when their warnings repeat, so the engine must log each decision, and only once.
 func TestEachWarningOfFormingIsLogged(t *testing.T) {
-	for _, kind := range []string{KindApart, KindDoubled, KindDisturbed, KindUnstable} {
+	for _, kind := range []string{KindApart, KindDoubled, KindUnstable} {
 		var out bytes.Buffer
 		log := newDecisionLog(slog.New(slog.NewTextHandler(&out, nil)))
 		c := newCore("self@h", nil)

@@ -115,7 +115,7 @@ func (f *failedPair) whyWaiting() string {
 			return fmt.Sprintf("waiting for %s to become reachable or time out", n.Name)
 		}
 	}
-	if f.reason == "" { // there is no reason until both nodes have tried
+	if !f.isConfirmed() {
 		return fmt.Sprintf("waiting until %s and %s can connect, or one of them times out", a.Name, b.Name)
 	}
 	return ""

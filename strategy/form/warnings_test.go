@@ -46,15 +46,9 @@ func TestWarningReturnsWithItsCause(t *testing.T) {
 			"distance 100ms a b / c; start a b c", "cut a b / c",
 			"heal a b / c; wait 500ms; cut a b / c; wait 4s; heal a b / c", partition,
 		},
-		"cookie":       {"start a b c", "kill c; wait 1s; start c cookie=1", "kill c; wait 1s; start c", DifferentCookies},
-		"pair":         {"start a b c d", "cut a / d; kill d; wait 1s; start d", "heal a / d", "gonode doctor a d"},
-		"lenient pair": {"start a b c d otp=24", "cut a / d", "heal a / d", "gonode doctor a d"},
-		"interference": {
-			"start a b c d", "cut a / d; kill d; wait 1s; start d; wait 30s; blink d c; wait 5s; blink d c", "heal a / d", KindDisturbed,
-		},
-		"interference with isolated nodes": {
-			"exclude c; start a b c", "cut a / b; wait 30s; blink a c; blink b c; wait 5s; blink a c; blink b c", "heal a / b", KindDisturbed,
-		},
+		"cookie":         {"start a b c", "kill c; wait 1s; start c cookie=1", "kill c; wait 1s; start c", DifferentCookies},
+		"pair":           {"start a b c d", "cut a / d; kill d; wait 1s; start d", "heal a / d", "gonode doctor a d"},
+		"lenient pair":   {"start a b c d otp=24", "cut a / d", "heal a / d", "gonode doctor a d"},
 		"duplicate name": {"start a b c", "kill c; wait 1s; twin b c", "leave c", KindDoubled},
 		"distant duplicate name": {
 			"distance 300ms go b / c; start a b c", "kill c; wait 1s; twin b c", "leave c", KindDoubled,

@@ -29,7 +29,6 @@ handle_call(outcome, _From, State) ->
 handle_cast(_Request, State) ->
     {noreply, State}.
 
-%% The call lasts longer than a probe, so it would fail if it used a probe's connection.
 -spec handle_info(tuple(), State) -> {noreply, State}.
 handle_info({nodeup, Node}, {Calls, Others} = State) ->
     Owner = self(),

@@ -23,7 +23,6 @@ defmodule Subscriber do
     {:ok, []}
   end
 
-  # The call lasts longer than a probe, so it would fail if it used a probe's connection.
   @impl true
   def handle_info({:nodeup, node}, log) do
     owner = self()

@@ -20,12 +20,12 @@ import (
 
 var update = flag.Bool("update", false, "add new exported names to api.txt")
 
-// TestAPIIsCompatible checks the promise in docs/compatibility.md: every line of api.txt still holds, and every exported
+// TestAPIIsCompatible keeps the API from changing by accident: every line of api.txt still holds, and every exported
 // name has a line.
 func TestAPIIsCompatible(t *testing.T) {
 	current := listAPI(loadPackages(t, publicPackages(t)))
 	broken, unlisted := checkAPI(t, filepath.Join(root, "api.txt"), current, *update)
-	report(t, broken, "these changes break programs that use the names in api.txt; keep the old name, and add a new one")
+	report(t, broken, "these lines of api.txt no longer hold; delete them, and add an upgrade step to CHANGELOG.md for each documented name")
 	report(t, unlisted, "api.txt lacks these names; add them with go test ./internal/testkit/house -update")
 }
 
