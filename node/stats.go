@@ -46,9 +46,7 @@ type Stats struct {
 	Unresolved  uint64 // connection attempts that failed because no address was found
 	Unreachable uint64 // connection attempts that failed before a TCP connection was established
 
-	// Reconnects is the number of times a peer reconnected. A connection isn't counted if the same run of an Erlang or Go
-	// node had opened the previous one as a hidden connection that lasted less than five seconds, because that is how a joining
-	// node probes the members. A hidden Go node counts such reconnects itself.
+	// Reconnects is the number of times a peer other than a visitor has reconnected.
 	Reconnects uint64
 
 	Downs map[gen.Atom]uint64 // closed connections, by the reason in the nodedown event

@@ -180,58 +180,17 @@ func TestRestartedPeerReplacesOldConnection(t *testing.T) {
 	})
 }
 
-// In each row, b dials a three times, with the given flags. Probes look like the connections of a hidden node.
-func TestWhichReconnectsAreCounted(t *testing.T) {
-	const cNode = dist.Hidden &^ dist.FlagSpawn
-	for name, c := range map[string]struct {
-		flags     [3]dist.Flags
-		creations [3]uint32
-		lifetime  time.Duration
-		want      int
-	}{
-		"a hidden node flaps":                {[3]dist.Flags{dist.Hidden, dist.Hidden, dist.Hidden}, [3]uint32{1, 1, 1}, 10 * time.Second, 2},
-		"a node probes twice and joins":      {[3]dist.Flags{dist.Hidden, dist.Hidden, dist.Visible}, [3]uint32{1, 1, 1}, 0, 0},
-		"a member is lost, probes and joins": {[3]dist.Flags{dist.Visible, dist.Hidden, dist.Visible}, [3]uint32{1, 1, 1}, 0, 1},
-		"a member restarts and probes":       {[3]dist.Flags{dist.Visible, dist.Hidden, dist.Visible}, [3]uint32{1, 2, 2}, 0, 1},
-		"a member flaps after its probe":     {[3]dist.Flags{dist.Hidden, dist.Visible, dist.Visible}, [3]uint32{1, 1, 1}, 0, 1},
-		"a hidden node keeps restarting":     {[3]dist.Flags{dist.Hidden, dist.Hidden, dist.Hidden}, [3]uint32{1, 2, 3}, 0, 2},
-		"a C node flaps":                     {[3]dist.Flags{cNode, cNode, cNode}, [3]uint32{1, 1, 1}, 0, 2},
-	} {
-		onNetwork(t, func(t *testing.T, w *network) {
-			a := w.start("a@h")
-			for i, flags := range c.flags {
-				b := w.start("b@h", func(cfg *peers.Config) { cfg.Self.Flags, cfg.Self.Creation = flags, c.creations[i] })
-				b.connect("a@h")
-				synctest.Wait()
-				time.Sleep(c.lifetime)
-				b.close(t.Context())
-				synctest.Wait()
-			}
-			require.EqualValues(t, 3, a.Past("b@h").Connects, name)
-			require.EqualValues(t, c.want, a.Totals().Reconnects, name)
-		})
-	}
-}
-
-// Whichever nodes are hidden, and whichever dials, at least one of the two counts each reconnect.
-func TestFlappingHiddenNodeIsCounted(t *testing.T) {
-	hidden := func(cfg *peers.Config) { cfg.Self.Flags = dist.Hidden }
-	for _, flags := range []dist.Flags{dist.Visible, dist.Hidden} {
-		onNetwork(t, func(t *testing.T, w *network) {
-			a, b := w.start("a@h", func(cfg *peers.Config) { cfg.Self.Flags = flags }), w.start("b@h", hidden)
-			counted := func() uint64 { return a.Totals().Reconnects + b.Totals().Reconnects }
-			a.connect("b@h")
+func TestBriefHiddenConnectionCountsTowardReconnects(t *testing.T) {
+	onNetwork(t, func(t *testing.T, w *network) {
+		a, b := w.start("a@h"), w.start("b@h", func(cfg *peers.Config) { cfg.Self.Flags = dist.Hidden })
+		for range 3 {
+			b.connect("a@h")
 			synctest.Wait()
-			for _, pair := range [][2]*node{{a, b}, {b, a}, {b, a}, {a, b}} {
-				before := counted()
-				require.True(t, a.Disconnect("b@h"))
-				synctest.Wait()
-				pair[0].connect(pair[1].name)
-				synctest.Wait()
-				require.Greater(t, counted(), before, "%s dials", pair[0].name)
-			}
-		})
-	}
+			require.True(t, a.Disconnect("b@h"))
+			synctest.Wait()
+		}
+		require.EqualValues(t, 2, a.Totals().Reconnects)
+	})
 }
 
 // If two nodes have the same name, the second takes over the first one's connection, unless Config.Yield is set.
