@@ -22,6 +22,7 @@ type direction struct {
 	from, to   *node
 	failure    failure // of the last attempt that has failed
 	hasFailed  bool    // an attempt has failed, or from can't be asked to make one
+	hasTried   bool    // from has responded with a failure, so it wasn't silent then
 	isUnproven bool    // the last probe may have reached a namesake; see Answer.unproven
 }
 
@@ -139,6 +140,11 @@ func (f *failedPair) hasResponded() bool {
 
 // isConfirmed reports whether both directions have failed.
 func (f *failedPair) isConfirmed() bool { return f.failure.reason != "" }
+
+// bothHaveTried reports whether the pair has failed while both nodes were responding.
+func (f *failedPair) bothHaveTried() bool {
+	return f.directions[0].hasTried && f.directions[1].hasTried
+}
 
 // isUndecided reports whether the pair may be about to succeed, because its probe is still to follow a port's response, or its first
 // attempts are in progress. Those have a deadline, because a node that hangs doesn't answer the request.

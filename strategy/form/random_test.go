@@ -43,6 +43,69 @@ func TestClusterRecoversPromptlyFromSeparateFaults(t *testing.T) {
 	})
 }
 
+// Members fall silent and return, while nodes start, restart and stop, and the Go nodes restart too. Each new node joins a responding
+// member within seconds. None is told that it is first, or has joined, while it is apart from the cluster.
+func TestNewNodesJoinDespiteSilentMembers(t *testing.T) {
+	forEachSeed(t, func(t *testing.T, s *scenario) {
+		s.do("gonodes", pick(s, "1", "2"))
+		s.do("start", "service", "go=true")
+		s.start("t", "n1..n6")
+		for round := range 5 {
+			s.choose.Shuffle(len(s.names), func(i, j int) { s.names[i], s.names[j] = s.names[j], s.names[i] })
+			anchor, restarted, stopped := s.names[0], s.names[1], s.names[2]
+			silent := slices.Clone(s.names[3 : 4+s.choose.IntN(3)])
+			s.do(pick(s, "silence", "freeze"), silent...)
+			newcomers := []string{fmt.Sprint("x", round), fmt.Sprint("y", round)}
+			switch s.choose.IntN(5) {
+			case 0:
+				s.do("restart")
+			case 1:
+				s.do("kill", restarted)
+				s.wait(minBootTime)
+				s.names = slices.Delete(s.names, 1, 2)
+				newcomers = append(newcomers, restarted)
+			case 2:
+				s.after(s.upTo(5*time.Second), func() { s.kill(s.nodes[stopped], false) })
+				s.names = slices.Delete(s.names, 2, 3)
+			case 3:
+				s.do("timeout", silent...)
+				s.do("gone", silent...)
+				s.do("restart")
+			}
+			s.do("start", append(newcomers, "awaits=true")...)
+			s.names = append(s.names, newcomers...)
+			s.wait(0)
+			s.requireJoinWithin(12*time.Second, newcomers, s.nodes[anchor])
+
+			s.wait(s.upTo(20 * time.Second))
+			s.do("resume", silent...)
+			s.do("listed", silent...)
+			s.do("back", silent...)
+			s.wait(s.convergeWithin())
+			require.Len(t, s.nodes[anchor].sees, len(s.names)-1, s.history())
+		}
+		require.Zero(t, s.lost, s.history())
+	})
+}
+
+// requireJoinWithin lets new nodes wait for the cluster, as their applications would.
+func (s *scenario) requireJoinWithin(limit time.Duration, newcomers []string, member *beam) {
+	for end := s.now.Add(limit); s.now.Before(end); s.wait(100 * time.Millisecond) {
+		for _, name := range newcomers {
+			n := s.nodes[name]
+			if n.hasJoined {
+				continue
+			}
+			if s.await(n); n.hasJoined {
+				require.True(s.t, n.isUp(member), "%s goes on without the cluster at %v\n%s", name, s.now, s.history())
+			}
+		}
+	}
+	for _, name := range newcomers {
+		require.True(s.t, s.nodes[name].hasJoined, "%s is still waiting\n%s", name, s.history())
+	}
+}
+
 // The same faults never make the rules connect one topology to another.
 func TestTopologiesStayApartUnderRandomFaults(t *testing.T) {
 	forEachSeed(t, func(t *testing.T, s *scenario) {

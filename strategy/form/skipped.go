@@ -66,6 +66,8 @@ func (n *node) whyNotMember() (string, Severity) {
 		return "running as a hidden node", Expected
 	case n.notErlang:
 		return "not an Erlang node", Expected
+	case n.isSilent:
+		return "not responding, so new nodes don't wait for it", Suspicious
 	case !n.hasView && n.watchErr != nil:
 		return "the request for nodes() fails: " + n.watchErr.Error(), Suspicious
 	case !n.hasView:
@@ -107,6 +109,9 @@ func (rules *Rules) whyNotJoined(smaller, larger *group, now time.Time) (string,
 func (f *failedPair) whyWaiting() string {
 	a, b := f.byName()
 	for _, n := range []*node{a, b} {
+		if n.isSilent {
+			return fmt.Sprintf("waiting for %s to respond or time out", n.Name)
+		}
 		if n.isGuest() {
 			return fmt.Sprintf("waiting for %s to become reachable or time out; no strategy lists it, "+
 				"so if it is a shell, close it, or start it with -hidden", n.Name)

@@ -114,3 +114,12 @@ func (s Set) All() iter.Seq[int] {
 		}
 	}
 }
+
+// Of returns a set of the given numbers.
+func Of(numbers ...int) Set {
+	var s Set
+	for _, i := range numbers {
+		s.Add(i)
+	}
+	return s
+}
