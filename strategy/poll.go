@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gonode/internal/util/input"
-	"gonode/internal/util/pace"
+	"gonode/strategy/internal/polls"
 )
 
 // Poll is a [Strategy] that periodically calls a function to get the current nodes. Ask is required.
@@ -18,7 +18,7 @@ type Poll struct {
 
 	// Interval is the delay between the end of one call to Ask and the start of the next. A random jitter of
 	// up to 10% is added, so that nodes that start together do not poll together. Ask may change Interval. If
-	// zero, 10 seconds is used.
+	// zero, 10 seconds is used. Ask is called once more when a new node needs to know whether it is the first of its cluster.
 	Interval time.Duration
 }
 
@@ -26,7 +26,10 @@ type Poll struct {
 // ctx is done, it returns the context's cause.
 func (p *Poll) Run(ctx context.Context, out chan<- Set) error {
 	input.WarnIfUnitless(LocalFrom(ctx).Logger, "Interval of a strategy", p.Interval)
+	loop := polls.Register(ctx)
+	defer loop.Close()
 	for {
+		began := loop.Begin()
 		set, err := p.Ask(ctx)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -38,8 +41,12 @@ func (p *Poll) Run(ctx context.Context, out chan<- Set) error {
 		if err := Send(ctx, out, set); err != nil {
 			return err
 		}
+		loop.Deliver(began)
 		interval := cmp.Or(max(p.Interval, 0), 10*time.Second)
-		if !pace.Sleep(ctx, interval+rand.N(interval/10+1)) {
+		select {
+		case <-time.After(interval + rand.N(interval/10+1)):
+		case <-loop.Hurry():
+		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
 	}

@@ -43,15 +43,17 @@ func (s *Named) Run(ctx context.Context, out chan<- strategy.Set) error {
 	defer cancel()
 	checkPort := sync.OnceFunc(func() { s.checkPort(strategy.LocalFrom(ctx)) })
 	var found strategy.Set
+	var answer Answer
 	for {
+		answer.Deliver()
 		select {
 		case found = <-sets:
 			g.follow(ctx, found.Nodes)
 			if len(g.hosts) > 0 {
 				checkPort()
 			}
-		case a := <-g.Answers:
-			if changed := g.Take(a); !changed {
+		case answer = <-g.Answers:
+			if changed := g.Take(answer); !changed {
 				continue
 			}
 		case err := <-ended:

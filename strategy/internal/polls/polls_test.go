@@ -1,0 +1,32 @@
+package polls
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestResultsAreFreshOnceEveryLoopHasPolledAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var tracker Tracker
+		ctx := WithTracker(t.Context(), &tracker)
+		require.True(t, tracker.Refresh(time.Now()), "a strategy that doesn't poll")
+
+		slow, closed := Register(ctx), Register(ctx)
+		early := slow.Begin()
+		time.Sleep(time.Second)
+		since := time.Now()
+		closed.Close()
+		slow.Deliver(early)
+		require.False(t, tracker.Refresh(since), "the poll began too early")
+		require.Len(t, slow.Hurry(), 1)
+
+		began := slow.Begin()
+		require.False(t, tracker.Refresh(since), "the poll hasn't returned")
+		require.Empty(t, slow.Hurry(), "one poll is enough")
+		slow.Deliver(began)
+		require.True(t, tracker.Refresh(since))
+	})
+}
