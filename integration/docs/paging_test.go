@@ -15,7 +15,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"gonode/integration/beam"
 	"gonode/integration/harness"
 	"gonode/integration/needs"
 )
@@ -45,7 +44,8 @@ func TestPagerDutyHookOpensAndClosesIncident(t *testing.T) {
 		}
 
 		script := pagingScript(t, receiver.URL)
-		shop := c.Beam("shop", func(o *beam.Options) { o.Cookie = "another" })
+		shop := c.Beam("shop")
+		harness.Eval(t, shop, "ok", "net_kernel:allow(['other@127.0.0.1'])") // a refusal pages without delay
 		pager := c.Shell("ROUTING_KEY=key exec gonode run --name pager@127.0.0.1 --strategy epmd --hosts shop@127.0.0.1 " +
 			"--hook 'bad_problem=sh " + script + "' --hook-timeout 6m")
 
@@ -53,7 +53,7 @@ func TestPagerDutyHookOpensAndClosesIncident(t *testing.T) {
 		require.NotEmpty(t, want.DedupKey)
 		require.Equal(t, []string{"key", "trigger", "shop@127.0.0.1 is missing", "shop@127.0.0.1", "critical"},
 			[]string{want.RoutingKey, want.Action, want.Payload.Summary, want.Payload.Source, want.Payload.Severity})
-		harness.Eval(t, shop, "true", "erlang:set_cookie(node(), '%s')", harness.Cookie)
+		harness.Eval(t, shop, "ok", "net_kernel:allow(['pager@127.0.0.1'])")
 		want.Action = "resolve"
 		require.Equal(t, want, next())
 		pager.Stop(syscall.SIGTERM)
