@@ -140,12 +140,24 @@ func TestStuckAndSlowGoServicesAreReported(t *testing.T) {
 			"Its slowest function is history, for which callers wait ",
 			"Give it more workers (node.Workers), make its calls faster, or start more nodes.",
 		}
-		requireReports(c, "gonode doctor", want, func() string { return runDoctorOf(c, "shop", 1) })
+		requireReports(c, "gonode doctor", want, func() string { return runDoctorOf(c, "shop", 0) })
 		requireReports(c, "the page", want, func() string { return get(t, port, "/members") })
-		requireReports(c, "the metric", []string{
-			`{kind="service",level="bad",node="shop@127.0.0.1",service="stock"} 1`,
-			`{kind="service",level="bad",node="shop@127.0.0.1",service="prices"} 1`,
-		}, func() string { return problemMetrics(t, port) })
+		requireLevel := func(level string) {
+			requireReports(c, "the metric", []string{
+				`{kind="service",level="` + level + `",node="shop@127.0.0.1",service="stock"} 1`,
+				`{kind="service",level="` + level + `",node="shop@127.0.0.1",service="prices"} 1`,
+			}, func() string { return problemMetrics(t, port) })
+		}
+		requireLevel("warn") // so far, the calls may be long polls
+
+		// The queue of stock now grows, and callers of prices time out.
+		harness.Eval(t, web1, "true", `is_pid(spawn(fun Arrive() ->
+			spawn(gen_server, call, [{stock, 'shop@127.0.0.1'}, tea, infinity]),
+			catch gen_server:call({prices, 'shop@127.0.0.1'}, history, 200),
+			Arrive()
+		end))`)
+		requireLevel("bad")
+		runDoctorOf(c, "shop", 1)
 	})
 }
 

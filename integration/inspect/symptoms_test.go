@@ -76,6 +76,7 @@ func TestOutagesAreFoundBySymptoms(t *testing.T) {
 			_, notChecked := health.Checked(found)
 			text := report(health.Find(found)) + notChecked
 			require.NotContains(t, text, "s3cret")
+			require.NotContains(t, text, "bad waiting: ", "a steady group may consist of idle workers")
 			require.LessOrEqual(t, strings.Count(text, " waiting: "), 2, "idle clients and acceptors must not be reported: %s", text)
 			return text
 		})

@@ -31,7 +31,7 @@ func (v *view) stuckServices() (all []stuckService) {
 func (n *Node) stuckServices() (all []stuckService) {
 	last, _ := n.Latest()
 	for _, s := range last.Services {
-		if n.queueState(s) != queueFine {
+		if n.queueLevel(s) == Bad {
 			all = append(all, stuckService{s.Name, n.Name, last.callersOf(s.Name)})
 		}
 	}

@@ -120,6 +120,23 @@ func (n *Node) isQueuedInMailbox(b *blockage) bool {
 	})
 }
 
+// isStuckInRemoteMailbox reports whether the requests of the blocked callers are in the mailbox of a stuck process on another
+// node. A sample doesn't identify a remote pid, so any process on its node may be the callee.
+func (v *view) isStuckInRemoteMailbox(b *blockage) bool {
+	if !b.isQueue() {
+		return false
+	}
+	callee := b.Calls[0]
+	n := v.byName[callee.Node]
+	if n == nil || len(n.Samples) == 0 {
+		return false
+	}
+	return slices.ContainsFunc(n.latestSample().Mailboxes, func(m Mailbox) bool {
+		mayBeCallee := callee.Registered == m.Name || callee.Registered == ""
+		return mayBeCallee && 2*m.Messages >= b.Count && n.progress(m).isStuck
+	})
+}
+
 // callersOf returns the blockage whose requests are queued in m, or nil.
 func (n *Node) callersOf(m Mailbox, blockages []blockage) *blockage {
 	for i := range blockages {
@@ -291,7 +308,7 @@ func (m *Mailbox) activity(isCallee bool) activity {
 		return activity{does: "hasn't replied", fix: "Check " + Module(m.Name) + "."}
 	case isCallee && m.Waits && isInServerLoop:
 		return activity{
-			does: "has received the request but hasn't replied, as an exhausted pool would",
+			does: "has received the request but hasn't replied, as an exhausted pool or an empty job queue would",
 			fix:  "Find out what " + Module(m.Name) + " is waiting for.",
 		}
 	case !hasStack, isInServerLoop, m.isInFunction("gen_event:fetch_msg"):

@@ -27,13 +27,17 @@ const (
 	outageCalls   = 20
 )
 
-// services finds the services of Go nodes that fail their callers. It reports only the first symptom of each.
+// services finds the services of Go nodes that fail their callers. It reports only one symptom of each: the first that is Bad,
+// or else the first warning.
 func services(v *view) (found []Problem) {
+	symptoms := slices.Concat(perNode(longQueues, abandonedCalls)(v), blockedCallers(v))
 	reported := map[string]bool{}
-	for _, p := range slices.Concat(perNode(longQueues, abandonedCalls)(v), blockedCallers(v)) {
-		if id := p.ids()[0]; !reported[id] {
-			reported[id] = true
-			found = append(found, v.blame(p, v.causeOf(v.byName[p.Nodes[0]])))
+	for _, level := range []string{Bad, Warn} {
+		for _, p := range symptoms {
+			if id := p.ids()[0]; p.Level == level && !reported[id] {
+				reported[id] = true
+				found = append(found, v.blame(p, v.causeOf(v.byName[p.Nodes[0]])))
+			}
 		}
 	}
 	return found
@@ -43,8 +47,8 @@ func services(v *view) (found []Problem) {
 func longQueues(v *view, n *Node) (found []Problem) {
 	last, _ := n.Latest()
 	for _, s := range last.Services {
-		if state := n.queueState(s); state != queueFine {
-			found = append(found, v.queueProblem(n, s, state))
+		if n.queueState(s) != queueFine {
+			found = append(found, v.queueProblem(n, s))
 		}
 	}
 	return found
@@ -62,9 +66,8 @@ func abandonedCalls(v *view, n *Node) (found []Problem) {
 }
 
 // blockedCallers finds services that keep processes on other nodes waiting. Callers with a long timeout pile up well before
-// any of them gives up. Bad problems are returned before warnings.
-func blockedCallers(v *view) []Problem {
-	var bad, warnings []Problem
+// any of them gives up.
+func blockedCallers(v *view) (found []Problem) {
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		if n.Missing != "" || n.Temporary || n.outcome(waitingRule.needs).State == Failed {
@@ -76,17 +79,15 @@ func blockedCallers(v *view) []Problem {
 				continue
 			}
 			last, _ := v.byName[s.node].Latest()
-			switch {
-			case b.level == Bad:
-				bad = append(bad, v.blockedCallersProblem(n, &b, s))
-			case b.level == Warn && slices.Contains(last.callersOf(s.name), n.Name):
-				// A blockage drops to Warn when its callers begin to time out. This keeps the incident open until
-				// outageOf detects the outage.
-				warnings = append(warnings, v.blockedCallersProblem(n, &b, s))
+			// A blockage drops to Warn when its callers begin to time out. This keeps the incident open until outageOf
+			// detects the outage.
+			beginsToTimeOut := b.level == Warn && slices.Contains(last.callersOf(s.name), n.Name)
+			if b.level == Bad || beginsToTimeOut {
+				found = append(found, v.blockedCallersProblem(n, &b, s))
 			}
 		}
 	}
-	return append(bad, warnings...)
+	return found
 }
 
 func (v *view) blockedCallersProblem(callers *Node, b *blockage, s *stuckService) Problem {
@@ -170,7 +171,7 @@ type queueState int
 
 const (
 	queueFine  queueState = iota
-	queueSlow             // callers time out before it is their turn
+	queueSlow             // callers wait for longer than the default timeout
 	queueStuck            // no call finishes
 )
 
@@ -194,6 +195,63 @@ func (n *Node) queueState(s contract.Calls) queueState {
 	return queueSlow
 }
 
+// queueLevel rates a service's queue, and returns "" if it is fine. Long polls can occupy all workers of a healthy service, so
+// a queue is only Bad if it grows, or if callers keep giving up.
+func (n *Node) queueLevel(s contract.Calls) string {
+	state := n.queueState(s)
+	if state == queueFine {
+		return ""
+	}
+	last, _ := n.Latest()
+	if last.callersKeepGivingUp(s.Name) {
+		return Bad
+	}
+	growth := n.queueGrowth(s.Name)
+	if state == queueStuck {
+		return badIf(growth > 0)
+	}
+	return badIf(growth >= pileUp) // a queue that is being served fluctuates
+}
+
+// queueGrowth returns by how much a service's queue has grown over the latest pulses, or 0 unless it has grown with each.
+func (n *Node) queueGrowth(service string) (growth int64) {
+	answered := slices.DeleteFunc(slices.Clone(n.Pulses), func(p Pulse) bool { return p.Silent })
+	pulses := recent(answered, Confirmations)
+	for i := 1; i < len(pulses); i++ {
+		added := pulses[i].queuedCalls(service) - pulses[i-1].queuedCalls(service)
+		if added <= 0 {
+			return 0
+		}
+		growth += added
+	}
+	return growth
+}
+
+func (p *Pulse) queuedCalls(service string) int64 {
+	for _, s := range p.Services {
+		if s.Name == service {
+			return s.Waiting
+		}
+	}
+	return 0
+}
+
+// callersKeepGivingUp reports whether calls to a service were canceled in several of the latest periods. A single burst, as when
+// a caller's node goes down, doesn't count.
+func (p *Pulse) callersKeepGivingUp(service string) bool {
+	i := slices.IndexFunc(p.Recent, func(calls contract.RecentCalls) bool { return calls.Name == service })
+	if i < 0 {
+		return false
+	}
+	periods := 0
+	for age, period := range p.Recent[i].Periods {
+		if age <= 2*outagePeriods && period.Canceled > 0 {
+			periods++
+		}
+	}
+	return periods >= Confirmations
+}
+
 // firstWaiting finds the pulse in which the service's current backlog was first seen. It returns the time of that pulse and
 // the service's counters.
 func (n *Node) firstWaiting(service string) (at time.Time, first contract.Calls, known bool) {
@@ -211,23 +269,26 @@ func (n *Node) firstWaiting(service string) (at time.Time, first contract.Calls,
 	return at, first, known
 }
 
-func (v *view) queueProblem(n *Node, s contract.Calls, state queueState) Problem {
+func (v *view) queueProblem(n *Node, s contract.Calls) Problem {
 	p := Problem{
 		Kind:    KindService,
 		about:   s.Name,
-		Level:   Bad,
+		Level:   n.queueLevel(s),
 		Service: s.Name,
 		Text:    fmt.Sprintf("Service %s on %s has %s waiting", s.Name, v.short[n.Name], several(s.Waiting, "call", "calls")),
 		many:    "have services that can't keep up with their calls",
 		Note:    count(s.Waiting) + " calls waiting",
-		Why:     "Calls arrive faster than the service can handle them, so callers time out while they wait.",
+		Why:     "Calls arrive faster than the service can handle them, so callers may time out while they wait.",
 		Fix:     "Give it more workers (node.Workers), make its calls faster, or start more nodes.",
 		Run:     command("gonode top %s --sort messages", n.Name),
 	}
-	if state == queueStuck {
+	if n.queueState(s) == queueStuck {
 		p.many = "have services that are stuck"
 		p.Why = fmt.Sprintf("The service is stuck: %s running, and none has finished recently.", several(s.Running, "call is", "calls are"))
 		p.Fix = "Check what the service depends on, such as a database, and add timeouts to those calls."
+	}
+	if p.Level == Warn {
+		p.Why += " Its queue is steady, so the calls may be long polls."
 	}
 	if s.Slowest != "" && s.Mean > 0 {
 		p.Why += fmt.Sprintf(" Its slowest function is %s, for which callers wait %s on average.", s.Slowest,

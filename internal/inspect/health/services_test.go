@@ -20,7 +20,7 @@ func TestStuckAndSlowServicesAreReported(t *testing.T) {
 		{name: "it hangs", waiting: 499, finished: 0, canceled: 0,
 			want: "The service is stuck: 1 call is running, and none has finished recently. Its slowest function is sum, for which callers wait 2s on average."},
 		{name: "too slow", waiting: 499, finished: 50, canceled: 0,
-			want: "Calls arrive faster than the service can handle them, so callers time out while they wait. Its slowest function is sum, for which callers wait 2s on average."},
+			want: "Calls arrive faster than the service can handle them, so callers may time out while they wait. Its slowest function is sum, for which callers wait 2s on average."},
 		{name: "busy", waiting: 499, finished: 500, canceled: 0, want: ""},
 		{name: "it hangs, and callers retry", waiting: 499, finished: 500, canceled: 500,
 			want: "The service is stuck: 1 call is running, and none has finished recently. Its slowest function is sum, for which callers wait 2s on average."},
@@ -28,7 +28,7 @@ func TestStuckAndSlowServicesAreReported(t *testing.T) {
 	} {
 		n := healthyNode("prices@h", eachPulse(func(i int, p *Pulse) {
 			p.Services = []contract.Calls{{
-				Name: "prices", Running: 1, Waiting: tt.waiting, Finished: int64(i) * tt.finished, Canceled: int64(i) * tt.canceled,
+				Name: "prices", Running: 1, Waiting: tt.waiting - int64(2-i)*pileUp, Finished: int64(i) * tt.finished, Canceled: int64(i) * tt.canceled,
 				Slowest: "sum", Mean: 2000,
 			}}
 		}))
@@ -51,9 +51,9 @@ func TestStuckAndSlowServicesAreReported(t *testing.T) {
 
 func TestServiceProblemsAreMergedOnlyAcrossNodes(t *testing.T) {
 	stuck := func(name string) Node {
-		return healthyNode(name, eachPulse(func(_ int, p *Pulse) {
+		return healthyNode(name, eachPulse(func(i int, p *Pulse) {
 			for _, service := range []string{"orders", "prices", "stock"} {
-				p.Services = append(p.Services, contract.Calls{Name: service, Waiting: 99})
+				p.Services = append(p.Services, contract.Calls{Name: service, Waiting: 99 + int64(i)})
 			}
 		}))
 	}
@@ -117,9 +117,7 @@ func TestStuckServiceOpensOneIncident(t *testing.T) {
 		return healthyNode(name, func(n *Node) { n.Errors = []Errors{{Count: 80, Milliseconds: 10000}} })
 	}
 	waitingFor := func(callee Mailbox) Node {
-		group := WaitingGroup{Mailbox: Mailbox{Calls: []Mailbox{callee}}, Place: "shop:buy/1", Count: 80, Stayed: 80}
-		s := Sample{Groups: []WaitingGroup{group}}
-		return healthyNode("shop@h", sampled(s, s, s))
+		return healthyNode("shop@h", sampled(callersOf(callee, 78, 0), callersOf(callee, 79, 0), callersOf(callee, 80, 0)))
 	}
 	restarting := func(reason string) Node {
 		return healthyNode("shop@h", func(n *Node) {
@@ -182,7 +180,7 @@ func TestStuckServiceOpensOneIncident(t *testing.T) {
 
 // TestPatientCallersCauseOneIncident follows an outage of a service whose callers wait for a long time before they give up.
 func TestPatientCallersCauseOneIncident(t *testing.T) {
-	cluster := func(waiting, stayed int64, history ...[]contract.Period) Cluster {
+	cluster := func(waiting, growth, left int64, history ...[]contract.Period) Cluster {
 		service := goService("go@h", "shop@h", history...)
 		for i := range service.Pulses {
 			service.Pulses[i].Unfinished = map[string]int64{"prices": waiting}
@@ -190,11 +188,12 @@ func TestPatientCallersCauseOneIncident(t *testing.T) {
 				service.Pulses[i].Recent = nil
 			}
 		}
-		group := WaitingGroup{Mailbox: Mailbox{Calls: []Mailbox{remotePrices}}, Place: "shop:buy/1", Count: waiting, Stayed: stayed}
-		s := Sample{Groups: []WaitingGroup{group}}
-		return Cluster{Nodes: []Node{service, healthyNode("shop@h", sampled(s, s, s))}}
+		shop := healthyNode("shop@h", sampled(
+			callersOf(remotePrices, waiting-2*growth, left), callersOf(remotePrices, waiting-growth, left), callersOf(remotePrices, waiting, left),
+		))
+		return Cluster{Nodes: []Node{service, shop}}
 	}
-	recovered := cluster(80, 80)
+	recovered := cluster(80, 5, 0)
 	recovered.Nodes[0].Pulses[2].Unfinished = nil
 
 	var journal Journal
@@ -203,12 +202,12 @@ func TestPatientCallersCauseOneIncident(t *testing.T) {
 		name    string
 		cluster Cluster
 	}{
-		{"a few wait", cluster(20, 20)},
-		{"many wait", cluster(80, 80)},
-		{"the first give up", cluster(80, 76, periods(1, 4, 4))},
-		{"all give up", cluster(80, 76, periods(5, 20, 20))},
+		{"a few wait", cluster(20, 5, 0)},
+		{"many wait", cluster(80, 5, 0)},
+		{"the first give up", cluster(80, 0, 4, periods(1, 4, 4))},
+		{"all give up", cluster(80, 0, 4, periods(5, 20, 20))},
 		{"the samples are older than the recovery", recovered},
-		{"nobody waits", cluster(0, 0)},
+		{"nobody waits", cluster(0, 0, 0)},
 	} {
 		begun, ended := journal.Track(now, Find(step.cluster))
 		for _, incident := range begun {
@@ -221,6 +220,41 @@ func TestPatientCallersCauseOneIncident(t *testing.T) {
 	require.ElementsMatch(t, []string{
 		"a few wait: warn waiting", "many wait: bad service", "nobody waits: solved service", "nobody waits: solved waiting",
 	}, events)
+}
+
+func TestLongPollsAreBadOnlyWithEvidenceOfHarm(t *testing.T) {
+	served := periods(9, 5, 0)
+	for _, tt := range []struct {
+		name     string
+		queued   [3]int64 // the calls that wait for one of the 100 workers
+		finished int64    // per pulse
+		history  []contract.Period
+		isBad    bool
+	}{
+		{name: "all polls are running"},
+		{name: "the polls outnumber the workers", queued: [3]int64{50, 50, 50}},
+		{name: "a few get a job", queued: [3]int64{48, 49, 50}, finished: 1},
+		{name: "a node with pollers has gone down", queued: [3]int64{50, 50, 50}, history: slices.Concat(periods(2, 30, 30), served)},
+		{name: "polls timed out long ago", queued: [3]int64{50, 50, 50}, history: slices.Concat(served, periods(9, 5, 2))},
+		{name: "calls arrive, and none finishes", queued: [3]int64{48, 49, 50}, isBad: true},
+		{name: "the queue grows although some finish", queued: [3]int64{30, 40, 50}, finished: 1, isBad: true},
+		{name: "callers keep timing out", queued: [3]int64{50, 50, 50}, finished: 1, history: periods(3, 5, 2), isBad: true},
+	} {
+		service := goService("go@h", "shop@h", tt.history)
+		eachPulse(func(i int, p *Pulse) {
+			p.Services = []contract.Calls{{Name: "prices", Running: 100, Waiting: tt.queued[i], Finished: int64(i) * tt.finished}}
+			p.Unfinished = map[string]int64{"prices": 100 + tt.queued[i]}
+		})(&service)
+		s := callersOf(remotePrices, 100+tt.queued[2], 0)
+		found := Find(Cluster{Nodes: []Node{service, healthyNode("shop@h", sampled(s, s, s))}})
+		require.NotEmpty(t, found, tt.name)
+		require.Equal(t, tt.isBad, slices.ContainsFunc(found, func(p Problem) bool { return p.Level == Bad }), tt.name)
+	}
+}
+
+// callersOf returns a sample in which count processes are calling callee, and left of them stop waiting.
+func callersOf(callee Mailbox, count, left int64) Sample {
+	return Sample{Groups: []WaitingGroup{{Mailbox: Mailbox{Calls: []Mailbox{callee}}, Place: "shop:buy/1", Count: count, Stayed: count - left}}}
 }
 
 // Processes on a Go node, as a sample of their callers describes them.

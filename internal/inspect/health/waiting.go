@@ -31,7 +31,7 @@ const (
 	fewCallers = 5  // a group with fewer callers than this isn't reported
 	someStuck  = 10 // a group of this size is a warning, even if it isn't growing
 	pileUp     = 20 // a group that grows by this many processes is piling up
-	manyStuck  = 50 // a group of this size is Bad, even if it isn't growing
+	manyStuck  = 50 // a group of this size is Bad even if it grows only slowly
 )
 
 // Sample describes the processes of a node that don't make progress.
@@ -298,11 +298,19 @@ func (s *sightings) hasNewCallers() bool {
 	return s.last().isQueue() && total.Count >= Confirmations*fewCallers && total.New > 0
 }
 
+// growsUnserved reports whether the group keeps growing while no process leaves it.
+func (s *sightings) growsUnserved() bool { return s.grows() && s.wait() == 0 }
+
+// hasSlowRequests reports whether the processes wait for an address, and exit afterward. Workers that poll it for jobs stay alive.
+func (s *sightings) hasSlowRequests() bool {
+	return !s.last().isQueue() && s.total().Exited >= Confirmations
+}
+
 // level rates a group that makes little progress. It returns "" if the group alone isn't a problem.
 //
 // Busy job queues and idle workers also form groups, but those keep a constant size. In an outage, the group grows, because
-// requests keep arriving while few complete. A group that never grew is therefore rated Bad only if it is large and isn't
-// being served. Callers that time out look like callers that are served; errorsRule reports the errors that they log.
+// requests keep arriving while few complete. Size alone therefore never makes a group Bad, although a hung pool may have a
+// constant size too. Callers that time out look like callers that are served; errorsRule reports the errors that they log.
 func (s *sightings) level(pilesUp bool) string {
 	last := s.last()
 	if !last.hasTarget() {
@@ -315,9 +323,9 @@ func (s *sightings) level(pilesUp bool) string {
 	case pilesUp:
 		return Bad
 	case last.Count >= manyStuck:
-		return badIf(!s.isServed())
+		return badIf(s.growsUnserved() || s.hasSlowRequests())
 	case s.hasNewCallers():
-		return badIf(s.grows() && !s.isServed())
+		return badIf(s.growsUnserved())
 	case last.Count >= someStuck:
 		return Warn
 	}
@@ -427,6 +435,9 @@ func waiting(v *view, n *Node) (found []Problem) {
 	for _, b := range n.blockages() {
 		if b.level == "" || b.isInFile() || n.isQueuedInMailbox(&b) {
 			continue
+		}
+		if b.Count >= manyStuck && !b.served && v.isStuckInRemoteMailbox(&b) {
+			b.level = Bad
 		}
 		cause := cmp.Or(v.serviceAwaitedBy(b.Mailbox), v.serviceBlocking(&b))
 		found = append(found, v.blame(v.waitingProblem(n, &b), cause))

@@ -22,6 +22,7 @@ func TestOutagesAreDistinguishedFromHealthyWaiting(t *testing.T) {
 		group     WaitingGroup
 		counts    [3]int64
 		left, new int64 // per sample: how many processes leave the group, and how many newly spawned ones join it
+		exited    int64 // the part of left that exits
 		want      string
 	}{
 		{name: "a throttled batch", group: pool, counts: [3]int64{16, 16, 16}, left: 6, new: 6, want: Warn},
@@ -29,12 +30,17 @@ func TestOutagesAreDistinguishedFromHealthyWaiting(t *testing.T) {
 		{name: "many long polls", group: pool, counts: [3]int64{400, 405, 398}, left: 20, new: 20, want: Warn},
 		{name: "a queue grows although some are served", group: pool, counts: [3]int64{20, 40, 60}, left: 6, new: 12, want: Bad},
 		{name: "callers arrive, and none is served", group: pool, counts: [3]int64{5, 7, 9}, left: 0, new: 1, want: Bad},
-		{name: "many hang at a pool", group: pool, counts: [3]int64{200, 200, 200}, left: 0, new: 0, want: Bad},
+		{name: "many hang at a pool, or are idle workers", group: pool, counts: [3]int64{200, 200, 200}, want: Warn},
+		{name: "idle workers have just started", group: pool, counts: [3]int64{30, 60, 60}, new: 10, want: Warn},
+		{name: "more and more hang at a pool", group: pool, counts: [3]int64{200, 202, 204}, want: Bad},
 		{name: "a few hang at a pool, or are idle workers", group: pool, counts: [3]int64{12, 12, 12}, left: 0, new: 0, want: Warn},
 		{name: "a few idle workers", group: pool, counts: [3]int64{8, 8, 8}, left: 1, new: 0, want: ""},
 		{name: "a batch shares a pool", group: pool, counts: [3]int64{100, 100, 100}, left: 95, new: 95, want: ""},
 		{name: "a moment of trouble", group: pool, counts: [3]int64{0, 200, 200}, left: 0, new: 12, want: ""},
-		{name: "an upstream takes 30 seconds", group: server, counts: [3]int64{240, 240, 240}, left: 12, new: 12, want: Bad},
+		{name: "an upstream takes 30 seconds", group: server, counts: [3]int64{240, 240, 240}, left: 12, new: 12, exited: 12, want: Bad},
+		{name: "workers wait for a job from a server", group: server, counts: [3]int64{60, 60, 60}, want: Warn},
+		{name: "workers long-poll a server", group: server, counts: [3]int64{58, 59, 60}, left: 4, want: Warn},
+		{name: "more and more hang at an upstream", group: server, counts: [3]int64{60, 62, 64}, want: Bad},
 		{name: "an upstream has begun to hang", group: server, counts: [3]int64{5, 20, 35}, left: 0, new: 2, want: Bad},
 		{name: "jobs take 5 seconds each", group: server, counts: [3]int64{60, 60, 60}, left: 18, new: 18, want: ""},
 		{name: "requests pile up in a library", group: at("httpc:handle_answer/3", "shop:handle/1"), counts: [3]int64{20, 100, 180}, left: 0, new: 12, want: Bad},
@@ -54,7 +60,7 @@ func TestOutagesAreDistinguishedFromHealthyWaiting(t *testing.T) {
 		var samples [3]Sample
 		for i, count := range tt.counts {
 			if c := tt.group; count > 0 {
-				c.Count, c.Stayed, c.New = count, count-tt.left, tt.new
+				c.Count, c.Stayed, c.New, c.Exited = count, count-tt.left, tt.new, tt.exited
 				samples[i].Groups = []WaitingGroup{c}
 			}
 		}
@@ -144,7 +150,7 @@ func TestCappedSampleClaimsOnlyWhatWasMeasured(t *testing.T) {
 	}{
 		{"a steady queue", [3]int64{5000, 5020, 5040}, 10, Warn},
 		{"a growing queue", [3]int64{1500, 1600, 1700}, 10, Bad},
-		{"no caller leaves", [3]int64{1500, 1500, 1500}, 0, Bad},
+		{"callers arrive, and none leaves", [3]int64{1500, 1501, 1502}, 0, Bad},
 	} {
 		for _, kind := range []string{KindWaiting, KindMailbox} {
 			var samples [3]Sample
@@ -250,5 +256,29 @@ func TestWarningAboutDoubledWaitBecomesBadIfRequestsHang(t *testing.T) {
 		for range 10 {
 			require.Regexp(t, want, sample(100, exited))
 		}
+	}
+}
+
+func TestSteadyCallersOfAnotherNodeAreBadOnlyIfTheirCallsAreUnread(t *testing.T) {
+	byName := Mailbox{Name: "jobs on b@h", Node: "b@h", Registered: "jobs"}
+	byPID := Mailbox{Name: "a process on b@h", Node: "b@h"}
+	for _, tt := range []struct {
+		name    string
+		callee  Mailbox
+		mailbox Mailbox // the longest on the callee's node
+		want    string
+	}{
+		{"the job queue is empty", byName, Mailbox{Name: "jobs", Messages: 1}, Warn},
+		{"another process is stuck", byName, Mailbox{Name: "mailer", Messages: 59}, Warn},
+		{"the callee is stuck", byName, Mailbox{Name: "jobs", Messages: 59}, Bad},
+		{"it is called by its pid", byPID, Mailbox{Name: "<0.90.0>", Messages: 59}, Bad},
+	} {
+		callers := Sample{Groups: []WaitingGroup{{Mailbox: Mailbox{Calls: []Mailbox{tt.callee}}, Count: 60, Stayed: 60}}}
+		server := Sample{Mailboxes: []Mailbox{tt.mailbox}}
+		found := Find(Cluster{Nodes: []Node{
+			healthyNode("a@h", sampled(callers, callers, callers)), healthyNode("b@h", sampled(server, server, server)),
+		}})
+		require.Len(t, found, 1, tt.name)
+		require.Equal(t, tt.want, found[0].Level, tt.name)
 	}
 }
