@@ -27,6 +27,7 @@ readers=(
   ./integration/kubernetes:TestDocumentedManifestsAreValid
   ./integration/run:TestEventsWorkWithoutGo
   ./integration/run:TestMixTasks
+  ./integration/serve:TestCallerCanSetDelaySendAsInManual
   ./integration/serve:TestErlangStreamExamplesInManualWork
   ./integration/serve:TestGeneratedClientUploads
   ./integration/serve:TestLibraryTypesRoundTripThroughElixir
