@@ -14,7 +14,7 @@ import (
 func TestDashboardRendersWithoutJavaScript(t *testing.T) {
 	source, port := make(fakeStrategy), freeport.Get()
 	a := start(t, "a", port, discovers(source))
-	start(t, "x", port, otherCookie)
+	start(t, "x", port, refusesPeers)
 	_, url := serve(t, a, Config{})
 	source <- strategy.Set{Nodes: strategy.Nodes("listed", "x@127.0.0.1")}
 	var body string

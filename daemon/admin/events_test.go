@@ -172,7 +172,7 @@ func TestProblemEventsAreSentOnce(t *testing.T) {
 	a := start(t, "a", port, discovers(source))
 	server, url := serve(t, a, Config{PingInterval: -1})
 	server.report() // a strategy that has no result yet doesn't count as a problem
-	b := start(t, "b", port, otherCookie)
+	b := start(t, "b", port, refusesPeers)
 	source.publish("b")
 	require.Eventually(t, func() bool {
 		server.report()

@@ -123,5 +123,5 @@ func discovers(source fakeStrategy) func(*node.Config) {
 	return func(c *node.Config) { c.Topologies = []strategy.Source{{Name: "test", Strategy: source}} }
 }
 
-// otherCookie makes a node unreachable. Unlike a node that isn't running yet, it is reported as missing without delay.
-func otherCookie(c *node.Config) { c.Cookie = "another" }
+// refusesPeers makes a node unreachable. Unlike a node that isn't running yet, it is reported as missing without delay.
+func refusesPeers(c *node.Config) { c.Allow = func(context.Context, string) bool { return false } }
