@@ -46,7 +46,7 @@ func TestClusterRecoversPromptlyFromSeparateFaults(t *testing.T) {
 // Members fall silent and return, while nodes start, restart and stop, and the Go nodes restart too. Each new node joins a responding
 // member within seconds. None is told that it is first, or has joined, while it is apart from the cluster.
 func TestNewNodesJoinDespiteSilentMembers(t *testing.T) {
-	forEachSeed(t, func(t *testing.T, s *scenario) {
+	forSeeds(t, 10, func(t *testing.T, s *scenario) {
 		s.do("gonodes", pick(s, "1", "2"))
 		s.do("start", "service", "go=true")
 		s.start("t", "n1..n6")
