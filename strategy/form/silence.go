@@ -19,11 +19,12 @@ const maxWitnesses = 3
 
 // silence is what the Pings of a node have shown.
 type silence struct {
-	isSilent  bool
-	port      portState
-	isDialDue bool // see dialReturningNodes
-	isPinging bool
-	nextPing  time.Time
+	isSilent    bool
+	port        portState
+	isDialDue   bool // see dialReturningNodes
+	hasTimedOut bool // since the last Ping, a probe of it has timed out and is being repeated
+	isPinging   bool
+	nextPing    time.Time
 }
 
 // portState tells how the port of a silent node responds to the witnesses.
@@ -51,12 +52,13 @@ func (rules *Rules) pingAll(orders *Orders) {
 	}
 }
 
-// isSuspect reports whether n's silence would explain a failed pair, or why it reports a connection that its peer doesn't.
+// isSuspect reports whether n's silence would explain a timeout or a failed pair, or why it reports a connection that its peer doesn't.
 func (rules *Rules) isSuspect(n *node, members bitset.Set, orders *Orders) bool {
 	if n.seenBy.Empty() && !n.wasInCluster() { // it keeps no other node out
 		return false
 	}
-	if slices.ContainsFunc(rules.failedWith(n, n.failed), func(f *failedPair) bool { return !f.bothHaveTried() }) {
+	isUnexplained := func(f *failedPair) bool { return !f.bothHaveTried() }
+	if n.hasTimedOut || slices.ContainsFunc(rules.failedWith(n, n.failed), isUnexplained) {
 		return true
 	}
 	for id := range n.sees.Without(n.seenBy).Without(n.joining).And(members).All() {
@@ -84,6 +86,7 @@ func (rules *Rules) ping(n *node, peers bitset.Set, orders *Orders) {
 		}
 	}
 	n.isPinging = true
+	n.hasTimedOut = false
 	rules.requests++
 	orders.Requests = append(orders.Requests, q)
 }
