@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -94,4 +95,22 @@ func awaitManyRetries(t *testing.T, g *node.Node) {
 	const retries, directions = 11, 2
 	enough := requests(g) + retries*directions
 	harness.Eventually(t, "the Go node keeps retrying the pair", func() bool { return requests(g) >= enough })
+}
+
+// A member that has run out of ports fails every probe, in both directions. The reason names that member's fault.
+func TestFormNamesMemberThatIsOutOfPorts(t *testing.T) {
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
+		members := []*beam.Node{c.Beam("a"), c.Beam("full", func(o *beam.Options) { o.Args = []string{"+Q", "1024"} })}
+		g := c.GoNode("g", forming(named("a", "full", "new")...), harness.Quietly)
+		awaitMesh(t, members)
+		harness.Eval(t, members[1], "{error,system_limit}", `Caller = self(),
+			spawn(fun() -> Caller ! lists:last([gen_udp:open(0) || _ <- lists:seq(1, 1100)]), timer:sleep(infinity) end),
+			receive Last -> Last end`)
+
+		newcomer := c.Beam("new")
+		harness.Eventually(t, "the Go node names the cause", func() bool {
+			pairs := g.Discovery().Explain(newcomer.Name()).Apart
+			return len(pairs) == 1 && strings.Contains(pairs[0].Reason, "port table")
+		})
+	})
 }
