@@ -134,6 +134,9 @@ func (rules *Rules) beginSilence(n *node) {
 	n.hasView = false
 	n.view.Version = 0
 	n.watching = false
+	for id := range n.failed.Or(n.busy).All() { // the other results of these nodes have aged while they waited for n
+		rules.forgetProbes(rules.ids[id])
+	}
 	for id := range n.busy.All() { // its requests won't return in time
 		removePair(busySet, n, rules.ids[id])
 	}
