@@ -2,6 +2,7 @@
 # Starts three Erlang nodes on this machine, with no clustering code or configuration, and a Go node that connects them
 # into a cluster. Press Ctrl-C to stop all four.
 set -eu
+unset GONODE_COOKIE GONODE_COOKIE_FILE RELEASE_COOKIE # gonode would prefer these to ~/.erlang.cookie
 erl -noinput -name a@127.0.0.1 -s erlang halt # creates ~/.erlang.cookie, which all nodes share, if it is missing
 nodes=
 trap 'kill $nodes' EXIT
