@@ -76,7 +76,7 @@ func newPlan(t reflect.Type) *plan {
 	p.send = choose(isMarshaler(t), t.Implements(errorType), textMarshalerType)
 	p.receive = choose(encodesItself(reflect.PointerTo(t), unmarshalerType), false, textUnmarshalerType)
 	p.encoder = sync.OnceValue(func() encodeFunc { return forBrowsers(t, p.newEncoder(t)) })
-	p.decoder = sync.OnceValue(func() decodeFunc { return p.newDecoder(t) })
+	p.decoder = sync.OnceValue(func() decodeFunc { return acceptOwnJSON(t, p.newDecoder(t)) })
 	return p
 }
 

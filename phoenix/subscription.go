@@ -35,8 +35,13 @@ func newMessage(topic string, body etf.Raw) Message {
 }
 
 // Decode stores the message in the value that v points to, as etf.Unmarshal does. If the message is an event, it stores
-// the payload.
-func (m Message) Decode(v any) error { return etf.Convert(m.body, v) }
+// the payload, and reads types with a MarshalJSON method as [etf.FromJSON] does.
+func (m Message) Decode(v any) error {
+	if m.Event != "" {
+		v = etf.FromJSON(v)
+	}
+	return etf.Convert(m.body, v)
+}
 
 // String returns the value that Decode would store, formatted as an Erlang term.
 func (m Message) String() string {
