@@ -127,6 +127,7 @@ func (h *inboundHandshake) admit(peer dist.Hello) handshake.Admission {
 		return handshake.AdmitNoTLS
 	case ps.cfg.Allows != nil && !ps.cfg.Allows(ps.ctx, peer.Name):
 		h.refused = peer.Name
+		ps.logFailure(slog.LevelWarn, "refused a node that is not allowed", failure{string(peer.Name), "allow"}, "peer", string(peer.Name))
 		return handshake.AdmitNotAllowed
 	case peer.Flags.Has(dist.FlagNameMe):
 		return handshake.AdmitOK // the peer gets a unique name, so there can't be a conflict
