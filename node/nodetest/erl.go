@@ -99,6 +99,7 @@ func (in installation) start(h *host, epmdPort int, flags []string, log io.Write
 		"-eval", obeyStdin, "-eval", clients, "-eval", printLine(listeningLine))
 	cmd.Args = slices.Concat(cmd.Args, flags, []string{"-eval", printLine(bootedLine)})
 	cmd.Env = append(slices.Clip(in.env), "ERL_EPMD_PORT="+strconv.Itoa(epmdPort))
+	cmd.Env = append(cmd.Env, "ERL_ZFLAGS="+os.Getenv("ERL_ZFLAGS")+" -noshell") // this overrides a -noinput in the environment
 	stdout, printed := io.Pipe()
 	cmd.Stdout, cmd.Stderr = printed, log
 	cmd.WaitDelay = time.Second // a program that the node has started may keep its output open

@@ -121,6 +121,7 @@ func TestErlangPeerKeepsItsCookieSecret(t *testing.T) {
 
 func TestErlangPeerTakesAnyCookieAndNeedsNoHomeDirectory(t *testing.T) {
 	t.Setenv("HOME", filepath.Join(t.TempDir(), "missing"))
+	t.Setenv("ERL_FLAGS", "-noinput") // the cookie arrives on the standard input nevertheless
 	n, peer := Erlang(t, func(c *node.Config) { c.Cookie = `-crème "brûlée"` })
 	var secret gen.Atom
 	require.NoError(t, n.RPC(t.Context(), peer.Name(), "erlang", "get_cookie", &secret))
