@@ -112,6 +112,7 @@ func waitingServices(all map[string]node.CallStats) []contract.Calls {
 			}
 			s.Finished += finished
 			s.Canceled += int64(stats.Results["canceled"])
+			s.Rejected += int64(stats.Results["overloaded"])
 			if mean := stats.Time.Milliseconds() / max(finished, 1); isFunction && mean >= s.Mean {
 				s.Slowest = function
 				s.Mean = mean

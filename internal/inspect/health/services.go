@@ -196,14 +196,14 @@ func (n *Node) queueState(s contract.Calls) queueState {
 }
 
 // queueLevel rates a service's queue, and returns "" if it is fine. Long polls can occupy all workers of a healthy service, so
-// a queue is only Bad if it grows, or if callers keep giving up.
+// a queue is only Bad if it grows or overflows, or if callers keep giving up.
 func (n *Node) queueLevel(s contract.Calls) string {
 	state := n.queueState(s)
 	if state == queueFine {
 		return ""
 	}
 	last, _ := n.Latest()
-	if last.callersKeepGivingUp(s.Name) {
+	if n.rejectsCalls(s) || last.callersKeepGivingUp(s.Name) {
 		return Bad
 	}
 	growth := n.queueGrowth(s.Name)
@@ -215,10 +215,9 @@ func (n *Node) queueLevel(s contract.Calls) string {
 
 // queueGrowth returns by how much a service's queue has grown over the latest pulses, or 0 unless it has grown with each.
 func (n *Node) queueGrowth(service string) (growth int64) {
-	answered := slices.DeleteFunc(slices.Clone(n.Pulses), func(p Pulse) bool { return p.Silent })
-	pulses := recent(answered, Confirmations)
-	for i := 1; i < len(pulses); i++ {
-		added := pulses[i].queuedCalls(service) - pulses[i-1].queuedCalls(service)
+	history := n.callHistory(service)
+	for i := 1; i < len(history); i++ {
+		added := history[i].Waiting - history[i-1].Waiting
 		if added <= 0 {
 			return 0
 		}
@@ -227,13 +226,24 @@ func (n *Node) queueGrowth(service string) (growth int64) {
 	return growth
 }
 
-func (p *Pulse) queuedCalls(service string) int64 {
-	for _, s := range p.Services {
-		if s.Name == service {
-			return s.Waiting
+// rejectsCalls reports whether a service has turned calls away during the latest pulses.
+func (n *Node) rejectsCalls(now contract.Calls) bool {
+	return slices.ContainsFunc(n.callHistory(now.Name), func(before contract.Calls) bool {
+		return before.Waiting > 0 && before.Rejected < now.Rejected
+	})
+}
+
+// callHistory returns a service's counters in the latest pulses, oldest first. They are zero in a pulse in which no call waited.
+func (n *Node) callHistory(service string) []contract.Calls {
+	answered := slices.DeleteFunc(slices.Clone(n.Pulses), func(p Pulse) bool { return p.Silent })
+	pulses := recent(answered, Confirmations)
+	history := make([]contract.Calls, len(pulses))
+	for i, p := range pulses {
+		if at := slices.IndexFunc(p.Services, func(s contract.Calls) bool { return s.Name == service }); at >= 0 {
+			history[i] = p.Services[at]
 		}
 	}
-	return 0
+	return history
 }
 
 // callersKeepGivingUp reports whether calls to a service were canceled in several of the latest periods. A single burst, as when

@@ -228,6 +228,7 @@ func TestLongPollsAreBadOnlyWithEvidenceOfHarm(t *testing.T) {
 		name     string
 		queued   [3]int64 // the calls that wait for one of the 100 workers
 		finished int64    // per pulse
+		rejected [3]int64 // in all
 		history  []contract.Period
 		isBad    bool
 	}{
@@ -236,13 +237,15 @@ func TestLongPollsAreBadOnlyWithEvidenceOfHarm(t *testing.T) {
 		{name: "a few get a job", queued: [3]int64{48, 49, 50}, finished: 1},
 		{name: "a node with pollers has gone down", queued: [3]int64{50, 50, 50}, history: slices.Concat(periods(2, 30, 30), served)},
 		{name: "polls timed out long ago", queued: [3]int64{50, 50, 50}, history: slices.Concat(served, periods(9, 5, 2))},
+		{name: "the queue overflowed long ago", queued: [3]int64{50, 50, 50}, rejected: [3]int64{7, 7, 7}},
+		{name: "the queue is full", queued: [3]int64{1000, 1000, 1000}, finished: 10, rejected: [3]int64{0, 10, 20}, isBad: true},
 		{name: "calls arrive, and none finishes", queued: [3]int64{48, 49, 50}, isBad: true},
 		{name: "the queue grows although some finish", queued: [3]int64{30, 40, 50}, finished: 1, isBad: true},
 		{name: "callers keep timing out", queued: [3]int64{50, 50, 50}, finished: 1, history: periods(3, 5, 2), isBad: true},
 	} {
 		service := goService("go@h", "shop@h", tt.history)
 		eachPulse(func(i int, p *Pulse) {
-			p.Services = []contract.Calls{{Name: "prices", Running: 100, Waiting: tt.queued[i], Finished: int64(i) * tt.finished}}
+			p.Services = []contract.Calls{{Name: "prices", Running: 100, Waiting: tt.queued[i], Finished: int64(i) * tt.finished, Rejected: tt.rejected[i]}}
 			p.Unfinished = map[string]int64{"prices": 100 + tt.queued[i]}
 		})(&service)
 		s := callersOf(remotePrices, 100+tt.queued[2], 0)
