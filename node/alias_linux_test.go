@@ -32,11 +32,13 @@ func TestNodeHiddenByStaleRecordIsConnectedOnceRecordIsCorrected(t *testing.T) {
 	source.list("shop@web.test")
 	require.Equal(t, "shop@job.test", decision(t, decisions, engine.KindRenamed, "shop@web.test").Peer)
 
-	// An outage of DNS must not end the alias, which would report a connected node as missing.
-	server.Handle(func(_, reply *dns.Msg, _ bool) *dns.Msg { return reply.SetRcode(reply, dns.RcodeServerFailure) })
-	unchanged, ok := errors.AsType[*engine.OwnNameError](n.connectListed(t.Context(), "shop@web.test"))
-	require.True(t, ok)
-	require.Equal(t, "shop@job.test", unchanged.Name)
+	// A failed lookup must not end the alias, which would report a connected node as missing.
+	for _, code := range []int{dns.RcodeServerFailure, dns.RcodeNameError} {
+		server.Handle(func(_, reply *dns.Msg, _ bool) *dns.Msg { return new(dns.Msg).SetRcode(reply, code) })
+		unchanged, ok := errors.AsType[*engine.OwnNameError](n.connectListed(t.Context(), "shop@web.test"))
+		require.True(t, ok, dns.RcodeToString[code])
+		require.Equal(t, "shop@job.test", unchanged.Name)
+	}
 
 	server.Set(t, jobRecord, "web.test. 0 IN A 127.0.0.3")
 	server.Handle(nil)
