@@ -55,8 +55,9 @@ func (m Message) String() string {
 // A Subscription receives the messages of one topic. It is created by [PubSub.Subscribe], and is usually read by a
 // single goroutine. If several goroutines read it, each message is delivered to one of them.
 //
-// A subscription buffers up to 64 MiB of unread messages, or a quarter of the memory limit if that is less. Beyond that, the
-// oldest messages are dropped and a warning is logged, so a slow reader does not block senders or other subscribers.
+// A subscription buffers up to 64 MiB of unread messages. While the subscriptions of a PubSub together take more than a quarter of
+// the memory limit, each keeps at most 10,000. Beyond that, the oldest messages are dropped and a warning is logged, so a slow
+// reader does not block senders or other subscribers.
 type Subscription struct {
 	ps    *PubSub
 	topic string
@@ -71,8 +72,10 @@ type Subscription struct {
 	err     error
 }
 
-// maxQueueSize is the limit on a Subscription's queue in bytes, unless memory is scarce.
-const maxQueueSize = 64 << 20
+const (
+	maxQueueSize     = 64 << 20 // the limit on a Subscription's queue in bytes, unless memory is scarce
+	reservedMessages = 10_000   // how many messages it may keep although other subscriptions have used up PubSub.budget
+)
 
 // size returns the approximate number of bytes that m takes in a queue.
 func (m Message) size() int {
@@ -148,7 +151,7 @@ func (s *Subscription) end(err error) {
 	}
 	s.err = err
 	s.queue = nil
-	s.size = 0
+	s.grow(-s.size)
 	if s.stop != nil {
 		s.stop()
 	}
@@ -168,7 +171,7 @@ func (s *Subscription) push(m Message) (overflowed bool) {
 	}
 	wasLagging := s.lagging
 	s.queue = append(s.queue, m)
-	s.size += m.size()
+	s.grow(m.size())
 	for s.isOverfull() {
 		s.shift()
 		s.dropped++
@@ -178,12 +181,20 @@ func (s *Subscription) push(m Message) (overflowed bool) {
 	return s.lagging && !wasLagging
 }
 
-// isOverfull reports whether the queue exceeds its limit. A single message may have any size.
+// The methods below are called with the lock held.
+
+// isOverfull reports whether the queue exceeds a limit. A single message may have any size.
 func (s *Subscription) isOverfull() bool {
-	return len(s.queue) > 1 && s.size > s.ps.queueSize
+	if s.size > min(maxQueueSize, s.ps.budget) {
+		return len(s.queue) > 1
+	}
+	return len(s.queue) > reservedMessages && s.ps.queued.Load() > int64(s.ps.budget)
 }
 
-// The methods below are called with the lock held.
+func (s *Subscription) grow(bytes int) {
+	s.size += bytes
+	s.ps.queued.Add(int64(bytes))
+}
 
 // shift removes and returns the oldest message, if there is one.
 func (s *Subscription) shift() (m Message) {
@@ -191,7 +202,7 @@ func (s *Subscription) shift() (m Message) {
 		m = s.queue[0]
 		s.queue[0] = Message{}
 		s.queue = s.queue[1:]
-		s.size -= m.size()
+		s.grow(-m.size())
 	}
 	return m
 }

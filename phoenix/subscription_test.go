@@ -18,7 +18,7 @@ func TestDroppedBroadcastsAreLoggedOnceUntilTheReaderCatchesUp(t *testing.T) {
 		var log strings.Builder
 		n, _ := nodetest.Pair(t, func(cfg *node.Config) { cfg.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
 		ps := newPubSub(open(t, n), "MyApp.PubSub")
-		ps.queueSize = 1 // room for one message
+		ps.budget = 1 // room for one message
 		sub := ps.Subscribe(t.Context(), "room")
 		synctest.Wait()
 		for round := range 2 {
@@ -32,6 +32,25 @@ func TestDroppedBroadcastsAreLoggedOnceUntilTheReaderCatchesUp(t *testing.T) {
 		}
 		require.EqualValues(t, 8, sub.Dropped())
 	})
+}
+
+func TestStalledSubscriptionsShareTheirMemory(t *testing.T) {
+	const room = 5 * reservedMessages
+	ps := &PubSub{budget: room * Message{}.size()}
+	fill := func(messages int) *Subscription {
+		sub := newSubscription(ps, "room")
+		for range messages {
+			sub.push(Message{})
+		}
+		return sub
+	}
+	first, second := fill(room), fill(room)
+	require.Zero(t, first.Dropped())
+	require.EqualValues(t, room-reservedMessages, second.Dropped())
+
+	first.Close()
+	second.Close()
+	require.Zero(t, fill(room).Dropped())
 }
 
 func TestBroadcastsNeedNoPermission(t *testing.T) {
