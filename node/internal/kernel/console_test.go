@@ -20,18 +20,15 @@ func (s blockedWriter) Write(text []byte) (int, error) { <-s; return len(text), 
 func TestConsoleQueueIsBounded(t *testing.T) {
 	put := etf.Tuple{gen.Atom("put_chars"), gen.Atom("unicode"), "x"}
 	large := etf.Tuple{gen.Atom("setopts"), make([]byte, maxQueueSize)}
-	message := func(request etf.Tuple) etf.Tuple {
-		return etf.Tuple{gen.Atom("io_request"), gen.PID{}, gen.Atom("x"), request}
-	}
 	for _, c := range []struct {
 		request etf.Tuple
 		limit   int
-	}{{put, maxQueueSize / (messageOverhead + process.SizeOf(message(put)))}, {large, 1}} {
+	}{{put, maxQueue}, {large, 1}} {
 		synctest.Test(t, func(t *testing.T) {
 			output := make(blockedWriter)
 			console := &console{out: output}
 			deliver := func(request etf.Tuple) error {
-				return console.Deliver(process.Message{Body: message(request)})
+				return console.Deliver(process.Message{Body: etf.Tuple{gen.Atom("io_request"), gen.PID{}, gen.Atom("x"), request}})
 			}
 			require.NoError(t, deliver(put))
 			synctest.Wait() // the first message is now blocked in Write
