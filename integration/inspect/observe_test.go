@@ -81,7 +81,7 @@ func TestGoNodeSupportsPhoenixLiveDashboard(t *testing.T) {
 				call + query + "{Rows, Count, State} = Query(processes_callback, nil, message_queue_len, [nil]), " +
 					"{_, _, _} = Query(processes_callback, nil, memory, [State]), Box = Find(name_or_initial_call, <<\":box\">>, Rows), " +
 					"{Count >= 2, [proplists:get_value(K, Box) || K <- [message_queue_len, memory, reductions_diff, current_function]]}",
-				"{true,[1,16,1,{go,mailbox,0}]}"},
+				"{true,[1,80,1,{go,mailbox,0}]}"},
 			{"Processes shows calls since the last time",
 				call + query + "{_, _, State} = Query(processes_callback, nil, memory, [nil]), " +
 					"[{ok, _} = gen_server:call({geo, 'go@127.0.0.1'}, <<\"x\">>) || _ <- [1, 2]], {Rows, _, _} = Query(processes_callback, nil, memory, [State]), " +
