@@ -82,6 +82,18 @@ func TestProbeComparesCookiesAndAllowLists(t *testing.T) {
 	})
 }
 
+// With an allow list, a port check stands in for the handshake. That alone would take a hung node for a working one.
+func TestProbeWithAllowListNoticesHungNode(t *testing.T) {
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
+		a, b := c.Beam("a"), c.Beam("b")
+		asker := newAsker(c)
+		a.Eval(t, "net_kernel:allow(['b@127.0.0.1', 'go@127.0.0.1'])")
+		require.Equal(t, named("b"), probe(t, asker, a, false, "b").Reached)
+		require.NoError(t, b.Stop())
+		require.Empty(t, probe(t, asker, a, false, "b").Reached)
+	})
+}
+
 // If a later release breaks half a handshake, port checks stand in. Here, it fails because it is begun for the wrong kind of names.
 func TestFormWorksWithoutHalfAHandshake(t *testing.T) {
 	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
