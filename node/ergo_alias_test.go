@@ -70,7 +70,4 @@ func TestMetaProcessIsKnownByItsAlias(t *testing.T) {
 	require.Equal(t, alias, s.ID())
 	require.NoError(t, n.Runtime().Send(alias, "hello"))
 	require.Equal(t, "hello", receive(t, s.got))
-	info, err := n.Runtime().MetaInfo(alias)
-	require.NoError(t, err)
-	require.Equal(t, "node.socket", info.Behavior)
 }

@@ -109,3 +109,17 @@ func TestServicesAddNoErgoMonitors(t *testing.T) {
 	}, patience, time.Millisecond)
 	require.Equal(t, before, monitors())
 }
+
+// Ergo's MetaInfo reads the state of a meta process without synchronization.
+func TestMetaInfoNamesTheProgramsBehavior(t *testing.T) {
+	t.Parallel()
+	n := start(t, "a@127.0.0.1", freeport.Get())
+	var alias gen.Alias
+	inActor(t, n, func(a *responder) (err error) {
+		alias, err = a.SpawnMeta(newSocket(t), gen.MetaOptions{})
+		return err
+	})
+	info, err := n.Runtime().MetaInfo(alias)
+	require.NoError(t, err)
+	require.Equal(t, "node.socket", info.Behavior)
+}
