@@ -73,7 +73,7 @@ func TestFormSurvivesLostNodeList(t *testing.T) {
 }
 
 // Two different nodes are both named c@c.test. Node a resolves that name to one of them, and node b to the other.
-// Connecting a and b would mix up the two, so their clusters must stay separate.
+// Connecting a and b would mix up the two, so a must stay out of b's cluster. It doesn't start a second one with its own c.
 func TestFormDoesNotMergeClustersThatShareANodeName(t *testing.T) {
 	eachNamedRelease(t, func(t *testing.T, h *namedHosts) {
 		ours := map[string]int{"a": 1, "b": 3, "c": 2}
@@ -87,10 +87,9 @@ func TestFormDoesNotMergeClustersThatShareANodeName(t *testing.T) {
 		harness.Eventually(t, "the Go node reports the duplicate name", func() bool {
 			return strings.Contains(g.Stderr.String(), "two Erlang nodes have the same name")
 		})
-		harness.EvalWithin(t, free, "['c@c.test']", "nodes()")
-		for _, n := range []*beam.Node{free, c, b, other} {
-			harness.Eval(t, n, "1", "length(nodes())")
-		}
 		requireSteady(t, []*beam.Node{free, c, b, other})
+		for n, peers := range map[*beam.Node]string{free: "[]", c: "[]", b: "['c@c.test']", other: "['b@b.test']"} {
+			harness.Eval(t, n, peers, "nodes()")
+		}
 	})
 }

@@ -42,7 +42,7 @@ var restrictedClusters = []restrictedCluster{
 	{
 		what:    "a node accepts connections only from one other node and the Go node",
 		prepare: map[string]string{"b": "net_kernel:allow(['a@127.0.0.1', 'g@127.0.0.1'])"},
-		groups:  []string{"a+c+d b", "a+b c+d"}, // depends on which nodes respond first
+		groups:  []string{"a+c+d b", "a+b c d"}, // depends on which nodes respond first
 		blocked: true,
 	},
 	{
@@ -56,7 +56,7 @@ var restrictedClusters = []restrictedCluster{
 			"a": "erlang:set_cookie('b@127.0.0.1', other)",
 			"b": "erlang:set_cookie('g@127.0.0.1', " + harness.Cookie + ")",
 		},
-		groups:  []string{"a+c+d b", "a+b c+d"},
+		groups:  []string{"a+c+d b", "a+b c d"},
 		blocked: true,
 	},
 	{
