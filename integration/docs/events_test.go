@@ -55,8 +55,8 @@ func TestWatchReadyExampleReportsRunningApplications(t *testing.T) {
 	})
 }
 
-// The test checks what docs/events.md says about the probes that a visible Go node receives while another one forms the cluster.
-func TestProbesAreReportedAsHiddenNodes(t *testing.T) {
+// The hooks and subscribers of a visible Go node see one event for a node that another Go node joins to the cluster.
+func TestJoinRunsHookOnce(t *testing.T) {
 	needs.Docs(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
 		log := filepath.Join(t.TempDir(), "hook.log")
@@ -70,10 +70,12 @@ func TestProbesAreReportedAsHiddenNodes(t *testing.T) {
 
 		c.Beam("b")
 		c.Gonode("run --name former@127.0.0.1 --strategy epmd --hosts a@127.0.0.1,b@127.0.0.1 --form")
-		harness.Eventually(t, "the hook runs for a probe, and for the visible connection", func() bool {
-			text, _ := os.ReadFile(log) // it doesn't exist until the hook has run
-			return regexp.MustCompile(`(?s)nodeup b@\S+ true\n.*nodedown b@\S+ true\n.*nodeup b@\S+ false`).Match(text)
+		var text []byte
+		harness.Eventually(t, "the hook runs for the visible connection", func() bool {
+			text, _ = os.ReadFile(log) // it doesn't exist until the hook has run
+			return strings.Contains(string(text), "nodeup b@127.0.0.1 false")
 		})
+		require.Equal(t, 1, strings.Count(string(text), "b@127.0.0.1"), "%s", text)
 		harness.EvalWithin(t, a, "[{nodeup,'b@127.0.0.1',[{node_type,visible}]}]", "gonode_test:recorded(visible)")
 	})
 }
