@@ -82,7 +82,7 @@ func TestProbeComparesCookiesAndAllowLists(t *testing.T) {
 	})
 }
 
-// With an allow list, a port check stands in for the handshake. That alone would take a hung node for a working one.
+// With an allow list, a port check replaces the handshake. A hung node passes that check, but must still fail the probe.
 func TestProbeWithAllowListNoticesHungNode(t *testing.T) {
 	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
 		a, b := c.Beam("a"), c.Beam("b")

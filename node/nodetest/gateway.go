@@ -17,7 +17,7 @@ import (
 // host that represents an Erlang node, so that simulated faults apply.
 type gateway struct {
 	target   *host       // the in-memory node
-	stranger *host       // represents the nodes that have no host, such as those that an Erlang node starts itself
+	stranger *host       // represents every node without a host, such as one that an Erlang node has started
 	epmd     epmd.Client // the gateway's own epmd, which the Erlang nodes share
 	tasks    sync.WaitGroup
 

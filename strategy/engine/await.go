@@ -33,8 +33,8 @@ func (e *Engine) Await(name string, hasJoined bool) form.Standing {
 	return standing
 }
 
-// refreshSources reports whether the sources that form a cluster list every node that was running at the given time. It hurries
-// those that poll.
+// refreshSources reports whether the sources that form a cluster list every node that was running at the given time. It makes
+// polling sources look again.
 func (e *Engine) refreshSources(cluster string, since, now time.Time) bool {
 	isFresh := true
 	for _, s := range e.formation.sources {

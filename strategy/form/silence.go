@@ -100,7 +100,7 @@ func (rules *Rules) pinged(q Request, a Answer, err error, now time.Time) {
 	n.isPinging = false
 	n.nextPing = now.Add(firstWait)
 	switch {
-	case err != nil: // nobody has asked the node
+	case err != nil: // the ping never reached the node, so it says nothing about its silence
 	case !a.isSilent:
 		rules.endSilence(n, now)
 		n.nextPing = now.Add(maxWait)

@@ -65,7 +65,7 @@ func (p *Parent) Configure(ctx context.Context, cfg *node.Config) {
 	}
 }
 
-// restrict limits the node's peers to those that the parent allows. The program's own Config.Allow can limit them further.
+// restrict applies the parent's allow list to the node. The program's own Config.Allow can narrow it further.
 func (p *Parent) restrict(cfg *node.Config) {
 	own := cfg.Allow
 	cfg.Allow = func(ctx context.Context, peer string) bool {

@@ -212,7 +212,7 @@ func (t *tail) String() string {
 	return strings.Join(strings.Fields(strings.ToValidUTF8(string(t.last), "?")), " ")
 }
 
-// privateVariables are those that can hold a cookie or other secrets, and those that systemd sets for this process only.
+// privateVariables can hold a cookie or other secrets, or are set by systemd for this process only.
 // GONODE_COOKIE_FILE isn't among them: a path reveals nothing, and it lets a hook run gonode's commands.
 var privateVariables = []string{
 	"GONODE_COOKIE", "RELEASE_COOKIE", "GONODE_HOOK", "GONODE_OPTION", "GONODE_SET",
