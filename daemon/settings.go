@@ -3,7 +3,7 @@ package daemon
 import (
 	"sync/atomic"
 
-	"gonode/daemon/config"
+	"gonode/internal/daemon/config"
 )
 
 // Settings holds the program's own settings. T is a struct with one field per setting:

@@ -19,10 +19,10 @@ readers=(
   ./cmd/gonode:TestExampleConfiguration
   ./cmd/gonode:TestHelpListsLibclusterVariables
   ./cmd/gonode:TestReferenceListsEveryCommand
-  ./daemon/admin:TestDocumentedMetricsExist
-  ./daemon/config:TestExampleFileHasEveryKey
-  ./daemon/config:TestKeyReferenceIsUpToDate
-  ./daemon/hooks:TestReferenceListsAllEventsAndVariables
+  ./internal/daemon/admin:TestDocumentedMetricsExist
+  ./internal/daemon/config:TestExampleFileHasEveryKey
+  ./internal/daemon/config:TestKeyReferenceIsUpToDate
+  ./internal/daemon/hooks:TestReferenceListsAllEventsAndVariables
   ./integration/inspect:TestInterpretedCodeHasNoReceiveTimeouts
   ./integration/kubernetes:TestDocumentedManifestsAreValid
   ./integration/run:TestEventsWorkWithoutGo

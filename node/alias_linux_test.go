@@ -10,8 +10,9 @@ import (
 
 	"gonode/epmd"
 	"gonode/events"
+	"gonode/internal/cluster/engine"
 	"gonode/internal/testkit/freeport"
-	"gonode/strategy/engine"
+	"gonode/strategy"
 )
 
 // The test isn't parallel, because it replaces the resolver. It needs several loopback addresses, which macOS doesn't have.
@@ -27,10 +28,10 @@ func TestNodeHiddenByStaleRecordIsConnectedOnceRecordIsCorrected(t *testing.T) {
 	start(t, "shop@job.test", 0, listen("127.0.0.2", port))
 	start(t, "shop@web.test", 0, listen("127.0.0.3", port))
 	source := make(fakeStrategy)
-	n := start(t, "go@127.0.0.1", 0, listen("127.0.0.1", port), discovers(source, engine.PruneNever))
+	n := start(t, "go@127.0.0.1", 0, listen("127.0.0.1", port), discovers(source, strategy.PruneNever))
 	decisions := n.Events().Subscribe(t.Context(), events.Discovery())
 	source.list("shop@web.test")
-	require.Equal(t, "shop@job.test", decision(t, decisions, engine.KindRenamed, "shop@web.test").Peer)
+	require.Equal(t, "shop@job.test", decision(t, decisions, events.KindRenamed, "shop@web.test").Peer)
 
 	// A failed lookup must not end the alias, which would report a connected node as missing.
 	for _, code := range []int{dns.RcodeServerFailure, dns.RcodeNameError} {

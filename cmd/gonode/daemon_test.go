@@ -10,10 +10,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gonode/daemon/admin"
-	"gonode/daemon/service"
 	"gonode/epmd"
 	"gonode/internal/cli"
+	"gonode/internal/daemon/admin"
+	"gonode/internal/daemon/service"
 	"gonode/node"
 )
 

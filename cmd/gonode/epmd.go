@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gonode/daemon/service"
 	"gonode/epmd"
 	"gonode/internal/cli"
 	"gonode/internal/cli/output"
+	"gonode/internal/daemon/service"
 )
 
 func epmdCommand(a *cli.App) *cobra.Command {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gonode/daemon/config"
+	"gonode/internal/daemon/config"
 )
 
 // TestExampleConfiguration checks that the example is valid and shows every strategy. It is in this package because

@@ -106,7 +106,7 @@ func TestConnectionErrorHintsMentionOnlyExistingFlags(t *testing.T) {
 
 func TestLibraryMessagesDoNotMentionFlagsOrCommands(t *testing.T) {
 	for _, dir := range []string{
-		"epmd", "dist", "node/internal/peers", "node/connect.go", "node/dial.go", "node/discovery.go", "node/config.go", "strategy/engine",
+		"epmd", "dist", "node/internal/peers", "node/connect.go", "node/dial.go", "node/discovery.go", "node/config.go", "internal/cluster/engine",
 	} {
 		for _, text := range stringLiterals(t, dir) {
 			require.NotRegexp(t, mention, text, dir)

@@ -10,8 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gonode/daemon/service"
 	"gonode/internal/cli"
+	"gonode/internal/daemon/service"
 	"gonode/internal/testkit/freeport"
 	"gonode/node"
 	"gonode/strategy"

@@ -25,7 +25,7 @@ import (
 
 // TestBadDayReportsEachCauseOnce is the counterpart of TestNormalDayReportsNothing. It checks the log, the problem events
 // and the alerts of Prometheus. Each outage has a cluster of its own, so that they can all wait at the same time. The scripts
-// in strategy/engine/testdata check the rules for the log in simulated time.
+// in internal/cluster/engine/testdata check the rules for the log in simulated time.
 func TestBadDayReportsEachCauseOnce(t *testing.T) {
 	needs.Minutes(t)
 	needs.Erlang(t)

@@ -8,8 +8,8 @@ import (
 
 	"gonode/integration/beam"
 	"gonode/integration/harness"
+	"gonode/internal/cluster/form"
 	"gonode/node"
-	"gonode/strategy/form"
 )
 
 // newAsker starts a hidden Go node called go, which runs only the requests of the test.

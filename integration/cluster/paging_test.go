@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gonode/daemon/admin"
 	"gonode/integration/harness"
+	"gonode/internal/daemon/admin"
 	"gonode/internal/format/eventjson"
 	"gonode/internal/inspect/health"
 	"gonode/node"

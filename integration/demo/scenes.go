@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"log/slog"
 
-	"gonode/daemon/admin"
 	"gonode/epmd"
 	"gonode/integration/beam"
+	"gonode/internal/daemon/admin"
 	"gonode/node"
 	"gonode/strategy"
 	epmdstrategy "gonode/strategy/epmd"

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"gonode/daemon/admin"
 	"gonode/etf"
 	"gonode/events"
 	"gonode/integration/beam"
+	"gonode/internal/daemon/admin"
 	"gonode/node"
 )
 

@@ -14,9 +14,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"gonode/daemon/config"
 	"gonode/dist/tlsdist"
 	"gonode/epmd"
+	"gonode/internal/daemon/config"
 	"gonode/internal/util/input"
 	"gonode/internal/util/nearest"
 	"gonode/internal/util/program"

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gonode/internal/cluster/hosts"
 	"gonode/internal/testkit/dnstest"
-	"gonode/strategy/internal/hosts"
 )
 
 // The engine keeps only the nodes that have the origin in the error.

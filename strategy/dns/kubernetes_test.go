@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/internal/testkit/dnstest"
+	"gonode/internal/testkit/strategytest"
 	"gonode/strategy"
-	"gonode/strategy/internal/strategytest"
 )
 
 // pod returns a directory with the files that Kubernetes puts into a pod.

@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/epmd"
-	"gonode/strategy/internal/strategytest"
+	"gonode/internal/testkit/strategytest"
 )
 
 // anyHost is a fake Client. Each host has one node, named "n" plus the first label of the host name. The host "hang"

@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/epmd"
+	"gonode/internal/cluster/hosts"
+	"gonode/internal/testkit/strategytest"
 	"gonode/strategy"
-	"gonode/strategy/internal/hosts"
-	"gonode/strategy/internal/strategytest"
 )
 
 func TestLocalNodesSurviveEPMDRestart(t *testing.T) {

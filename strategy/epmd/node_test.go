@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gonode/internal/testkit/strategytest"
 	"gonode/strategy"
-	"gonode/strategy/internal/strategytest"
 )
 
 func TestSelfDefaultsToNodeName(t *testing.T) {

@@ -15,9 +15,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/epmd"
+	"gonode/internal/cluster/hosts"
+	"gonode/internal/testkit/strategytest"
 	"gonode/strategy"
-	"gonode/strategy/internal/hosts"
-	"gonode/strategy/internal/strategytest"
 )
 
 // fakeHosts is a fake Client that maps each host to a list of names. Queries to other hosts fail. A host whose list is

@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gonode/internal/testkit/strategytest"
 	"gonode/strategy"
-	"gonode/strategy/internal/strategytest"
 )
 
 func TestWarnsIfVisibleNodeOnlyListens(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gonode/strategy/internal/heard"
+	"gonode/internal/cluster/heard"
 )
 
 // TestMembers runs the scripts in testdata/members. Each line has a time and an event. If the event changes the list of

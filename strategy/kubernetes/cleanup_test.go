@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gonode/strategy/internal/strategytest"
+	"gonode/internal/testkit/strategytest"
 )
 
 // A failed request leaves an idle connection, which no context would close.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gonode/daemon/config"
+	"gonode/internal/daemon/config"
 	"gonode/strategy"
 )
 

@@ -3,7 +3,7 @@ package list
 import (
 	"testing"
 
-	"gonode/strategy/internal/strategytest"
+	"gonode/internal/testkit/strategytest"
 )
 
 func TestHTTPClosesConnectionWhenItStops(t *testing.T) {

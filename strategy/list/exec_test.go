@@ -16,9 +16,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gonode/internal/testkit/strategytest"
 	"gonode/internal/util/program"
 	"gonode/strategy"
-	"gonode/strategy/internal/strategytest"
 )
 
 func shell(script string, args ...string) *Exec {

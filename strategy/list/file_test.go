@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"gonode/internal/testkit/strategytest"
 	"gonode/internal/testkit/testenv"
 	"gonode/strategy"
-	"gonode/strategy/internal/strategytest"
 )
 
 func TestMain(m *testing.M) { testenv.Main(m) }

@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/internal/testkit/freeport"
+	"gonode/internal/testkit/strategytest"
 	"gonode/strategy"
-	"gonode/strategy/internal/strategytest"
 )
 
 // serve starts a server that uses the handlers in order, one per request. The last handler serves all remaining requests.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gonode/daemon/config"
+	"gonode/internal/daemon/config"
 	"gonode/internal/testkit/certtest"
 	"gonode/strategy"
 )

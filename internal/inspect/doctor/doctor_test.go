@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"gonode/daemon/service"
 	"gonode/epmd"
+	"gonode/internal/daemon/service"
 	"gonode/internal/testkit/freeport"
 	"gonode/internal/testkit/testenv"
 	"gonode/node"

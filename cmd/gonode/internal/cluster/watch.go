@@ -14,10 +14,10 @@ import (
 
 	"gonode/cmd/gonode/internal/eventlog"
 	"gonode/cmd/gonode/internal/remote"
-	"gonode/daemon/service"
 	"gonode/dist"
 	"gonode/dist/handshake"
 	"gonode/internal/cli"
+	"gonode/internal/daemon/service"
 	"gonode/internal/format/eventjson"
 	"gonode/internal/inspect/health"
 	"gonode/internal/otp/visitor"

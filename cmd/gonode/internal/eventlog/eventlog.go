@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"time"
 
-	"gonode/daemon/service"
 	"gonode/events"
 	"gonode/internal/cli"
 	"gonode/internal/cli/output"
+	"gonode/internal/daemon/service"
 	"gonode/internal/format/eventjson"
 	"gonode/node"
 )

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"gonode/daemon/service"
 	"gonode/internal/cli"
+	"gonode/internal/daemon/service"
 	"gonode/internal/util/input"
 	"gonode/strategy"
 	"gonode/strategy/kubernetes"

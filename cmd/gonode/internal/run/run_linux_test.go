@@ -15,9 +15,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"gonode/daemon/service"
 	"gonode/epmd"
 	"gonode/internal/cli"
+	"gonode/internal/daemon/service"
 	"gonode/internal/testkit/freeport"
 	"gonode/node"
 )
