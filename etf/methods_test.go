@@ -111,7 +111,7 @@ func TestTextAndSQLTypesRoundTrip(t *testing.T) {
 	}
 }
 
-// Types with UnmarshalText also accept terms that aren't text, as sent by Ecto and by earlier versions of this package.
+// Types with UnmarshalText also accept terms that aren't text, as sent by Ecto.
 func TestTextUnmarshalersAcceptNonTextTerms(t *testing.T) {
 	var id uuid
 	require.NoError(t, unmarshalText(t, `<<1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16>>`, &id))
