@@ -21,6 +21,7 @@ func TestControlProcessAnswersAfterStop(t *testing.T) {
 		require.NoError(t, node.ServeMethods(n, "stock", node.Methods{"count": func() int { return 1 }}))
 		_, err := elixir.Node.Mailbox("owner")
 		require.NoError(t, err)
+		require.NoError(t, elixir.Node.Export("init", "get_argument", func(gen.Atom) gen.Atom { return "error" }))
 		ctx, stop := context.WithCancelCause(t.Context())
 		p := &Parent{process: gen.ProcessID{Name: "owner", Node: gen.Atom(elixir.Name())}, stop: stop}
 		p.allowed = newAllowList(p.process.Node)
@@ -52,10 +53,15 @@ func TestSubprocessesDoNotInheritTheCookie(t *testing.T) {
 	require.Equal(t, "dummy", cookie)
 }
 
+func TestParentWithoutLoopbackPortIsTooOld(t *testing.T) {
+	t.Setenv(processVariable, "owner")
+	require.ErrorIs(t, Adopt().Configure(t.Context(), &node.Config{}), errTooOld)
+}
+
 func TestChildOfUnregisteredParentListensOnlyOnAChosenPort(t *testing.T) {
 	for listen, listens := range map[string]bool{"": false, "0": false, "127.0.0.1:0": false, "9100": true, "127.0.0.1:9100": true} {
 		cfg := node.Config{Listen: listen, EPMDPort: freeport.Get()}
-		adopt(t).Configure(t.Context(), &cfg)
+		require.NoError(t, adopt(t).Configure(t.Context(), &cfg))
 		_, hasNoSocket := cfg.Listener.(*noListener)
 		require.Equal(t, listens, !hasNoSocket, listen)
 	}

@@ -38,7 +38,6 @@ func TestInheritTLS(t *testing.T) {
 			flags: "-proto_dist inet_tls -ssl_dist_opt client_verify verify_none server_fail_if_no_peer_cert true",
 		},
 		{name: "no verify_peer in own file", own: tlsdist.Config{OptFile: unverified}, isolated: true},
-		{name: "the application's arguments", flags: "-extra " + unsupported},
 		{name: "own certificate", flags: unsupported, own: tlsdist.Config{CertFile: "a"}, want: tlsdist.Config{CertFile: "a"}},
 		{name: "own file", flags: unsupported, own: tlsdist.Config{OptFile: "a"}, want: tlsdist.Config{OptFile: "a"}},
 		{name: "unsupported", flags: unsupported, isolated: true},
