@@ -199,7 +199,7 @@ func TestNodeSurvivesFaultyHandlers(t *testing.T) {
 			require.NoError(t, ServeMethods(n, "broken", Methods{"f": numbers}))
 			var stream gen.PID
 			require.NoError(t, n.Call(t.Context(), gen.Atom("broken"), gen.Atom("f"), etf.OK(&stream)))
-			require.Error(t, n.Call(m.context(t), stream, gen.Atom("next"), etf.OK(nil)))
+			require.Error(t, n.Call(m.context(t), stream, etf.Tuple{gen.Atom("next"), gen.Atom("infinity")}, etf.OK(nil)))
 		}},
 		"Export": {nil, func(t *testing.T, n *Node, m *faultyCode) {
 			require.NoError(t, n.Export("m", "f", m.err))

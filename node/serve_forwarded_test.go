@@ -59,7 +59,7 @@ func TestForwardedCallOpensStreamForItsCaller(t *testing.T) {
 		var stream gen.PID
 		require.NoError(t, etf.Convert(forwardCall(t, n, router, reader, "numbers", gen.Atom("one")), etf.OK(&stream)))
 		var items []int
-		require.NoError(t, reader.Call(t.Context(), stream, gen.Atom("next"), etf.OK(&items)))
+		require.NoError(t, reader.Call(t.Context(), stream, etf.Tuple{gen.Atom("next"), gen.Atom("infinity")}, etf.OK(&items)))
 		require.Equal(t, []int{1}, items)
 	})
 }

@@ -190,6 +190,10 @@ func (i *importer) call(to any, request gen.Atom) error {
 	return i.client.Call(i.Context(), to, request, &reply)
 }
 
+func (i *importer) read(stream gen.PID) error {
+	return i.client.Call(i.Context(), stream, etf.Tuple{gen.Atom("next"), gen.Atom("infinity")}, new(any))
+}
+
 func (i *importer) open(function gen.Atom) (stream gen.PID) {
 	require.NoError(i, i.client.Call(i.Context(), i.process("service"), function, etf.OK(&stream)))
 	close(i.opened)
@@ -231,7 +235,7 @@ func TestEveryOutcomeArrivesAfterWhatFunctionHasSent(t *testing.T) {
 		"unmonitored crash": func(i *importer) { i.callUnmonitored("$gen_call", "crash") },
 		"erpc":              func(i *importer) { require.NoError(i, i.client.RPC(i.Context(), i.server.Name(), "m", "put", nil)) },
 		"erpc crash":        func(i *importer) { require.Error(i, i.client.RPC(i.Context(), i.server.Name(), "m", "crash", nil)) },
-		"download":          func(i *importer) { require.NoError(i, i.call(i.open("empty"), "next")) },
+		"download":          func(i *importer) { require.NoError(i, i.read(i.open("empty"))) },
 		"state after cast":  func(i *importer) { i.callUnmonitored("system", "get_state", "put") },
 		"upload": func(i *importer) {
 			var opened etf.Tuple
@@ -286,7 +290,7 @@ func TestPingsBatchesAndExitsOvertakeLargeMessage(t *testing.T) {
 		"batch": func(i *importer) {
 			stream := i.open("items")
 			i.put()
-			require.NoError(i, i.call(stream, "next"))
+			require.NoError(i, i.read(stream))
 		},
 		"exit": func(i *importer) {
 			worker, err := i.server.Mailbox("")

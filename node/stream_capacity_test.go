@@ -160,7 +160,7 @@ func TestAcceptedDownloadsFinishWhenMemoryIsScarce(t *testing.T) {
 		for i, pid := range pids {
 			for goal := min(sizes[i]+32<<10, len(file)); sizes[i] < goal; {
 				var chunks [][]byte
-				elixir.Call(pid, `:next`, time.Minute).Store(etf.OK(&chunks))
+				elixir.Call(pid, `{:next, :infinity}`, time.Minute).Store(etf.OK(&chunks))
 				sizes[i] += len(bytes.Join(chunks, nil))
 			}
 		}

@@ -41,7 +41,7 @@ func (c streamClient) readAll(request any) (n int, err error) {
 	pid, err := c.open(request)
 	for err == nil {
 		var reply any
-		if err = c.box.Call(testContext(c.t), pid, gen.Atom("next"), &reply); err != nil || reply == gen.Atom("eof") {
+		if err = c.box.Call(testContext(c.t), pid, etf.Tuple{gen.Atom("next"), gen.Atom("infinity")}, &reply); err != nil || reply == gen.Atom("eof") {
 			break
 		}
 		var items []any
@@ -156,7 +156,7 @@ func TestNewStreamWaitsForSlotOfClosedStream(t *testing.T) {
 		for range 100 {
 			pid, err := c.open(gen.Atom("count"))
 			require.NoError(t, err)
-			require.NoError(t, c.box.Call(testContext(t), pid, gen.Atom("next"), etf.OK(nil)), "only one function runs at a time")
+			require.NoError(t, c.box.Call(testContext(t), pid, etf.Tuple{gen.Atom("next"), gen.Atom("infinity")}, etf.OK(nil)), "only one function runs at a time")
 			require.NoError(t, c.box.Exit(pid, gen.Atom("shutdown")))
 		}
 		requireReleased(t, a)

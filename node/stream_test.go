@@ -148,7 +148,7 @@ func TestAnyProcessCanReadAStream(t *testing.T) {
 				var all []price
 				for {
 					var next any
-					require.NoError(t, reader.Call(t.Context(), pid, gen.Atom("next"), &next))
+					require.NoError(t, reader.Call(t.Context(), pid, etf.Tuple{gen.Atom("next"), gen.Atom("infinity")}, &next))
 					if next == gen.Atom("eof") {
 						break
 					}
@@ -178,7 +178,7 @@ func TestClosingStreamCancelsItsFunction(t *testing.T) {
 				var pid gen.PID
 				require.NoError(t, box.Call(t.Context(), service, function, etf.OK(&pid)), name)
 				var items []int
-				require.NoError(t, box.Call(t.Context(), pid, gen.Atom("next"), etf.OK(&items)), name)
+				require.NoError(t, box.Call(t.Context(), pid, etf.Tuple{gen.Atom("next"), gen.Atom("infinity")}, etf.OK(&items)), name)
 				require.NotEmpty(t, items)
 				end(pid)
 				require.ErrorIs(t, <-p.ended, context.Canceled, name)
@@ -201,8 +201,8 @@ func TestRequestAfterEOFGetsNoReply(t *testing.T) {
 		for range 1000 {
 			var pid gen.PID
 			elixir.Call("prices", `:none`).Store(etf.OK(&pid))
-			elixir.Call(pid, `:next`).Returns(`:eof`)
-			elixir.Call(pid, `:next`).Exits(`_`)
+			elixir.Call(pid, `{:next, :infinity}`).Returns(`:eof`)
+			elixir.Call(pid, `{:next, :infinity}`).Exits(`_`)
 		}
 	})
 }
@@ -220,12 +220,13 @@ func TestTimedOutReadLosesNoItems(t *testing.T) {
 		}}))
 		var pid gen.PID
 		elixir.Call("prices", `:watch`).Store(etf.OK(&pid))
-		elixir.Call(pid, `:next`, time.Millisecond).Exits(`:timeout`)
+		elixir.Call(pid, `{:next, :infinity}`, time.Millisecond).Exits(`:timeout`)
 		elixir.Call(pid, `:other`).Returns(`{:error, {:badarg, _}}`) // this round trip ensures that the node has seen the timeout
 		items <- 1
-		elixir.Call(pid, `:next`).Returns(`{:ok, [1]}`)
+		elixir.Call(pid, `:next`).Returns(`{:error, {:badarg, "a stream only answers {next, Max}"}}`)
+		elixir.Call(pid, `{:next, :infinity}`).Returns(`{:ok, [1]}`)
 		close(items)
-		elixir.Call(pid, `:next`).Returns(`:eof`)
+		elixir.Call(pid, `{:next, :infinity}`).Returns(`:eof`)
 	})
 }
 
@@ -312,7 +313,7 @@ func TestBusyReaderDoesNotDelayDrain(t *testing.T) {
 		n, elixir, _ := servePrices(t)
 		var waiting, busy gen.PID
 		elixir.Call("prices", `:wait`).Store(etf.OK(&waiting))
-		elixir.Call(waiting, `:next`).Returns(`{:ok, [1]}`)
+		elixir.Call(waiting, `{:next, :infinity}`).Returns(`{:ok, [1]}`)
 		next := elixir.Async(waiting, `{:next, 10}`, time.Minute)
 		elixir.Call("prices", `:forever`).Store(etf.OK(&busy))
 		monitor := elixir.Monitor(busy)

@@ -107,9 +107,9 @@ IO.gets("")`, writeClient(t, c, "log@log@127.0.0.1", "Log")))
 		}
 		require.Empty(t, ended)
 
-		// Erlang code can read a stream without a generated module, by calling gen_server:call(Stream, next).
+		// Erlang code can read a stream without a generated module, by calling gen_server:call(Stream, {next, infinity}).
 		const read = "{ok, Stream} = gen_server:call({log, 'log@127.0.0.1'}, {numbers, 2}), " +
-			"(fun Read() -> case gen_server:call(Stream, next, infinity) of {ok, Items} -> Items ++ Read(); End -> [End] end end)()"
+			"(fun Read() -> case gen_server:call(Stream, {next, infinity}, infinity) of {ok, Items} -> Items ++ Read(); End -> [End] end end)()"
 		b := c.Beam("b")
 		harness.EvalWithin(t, b, "pong", "net_adm:ping('log@127.0.0.1')")
 		harness.Eval(t, b, "[1,2,eof]", read)

@@ -13,7 +13,7 @@ import (
 
 func TestCheckModuleDoesNotRemoveTheProgramFromAModule(t *testing.T) {
 	// The documentation resembles the code of a module that runs a program.
-	const doc = "Greets.\nuse Gonode.Service, name: :stock, dir: \"native/stock\"\n\"\"\"\nalias __MODULE__.GoChild"
+	const doc = "Greets.\nuse Gonode.Service, name: :stock, dir: \"native/stock\"\n\"\"\"\nif pid = Process.whereis(__MODULE__.GoChild)"
 	n := Start(t)
 	require.NoError(t, node.ServeMethods(n, "stock", node.Methods{
 		"hello(name)": node.Method{Func: strings.ToUpper, Doc: doc},

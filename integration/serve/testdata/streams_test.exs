@@ -71,8 +71,8 @@ defmodule StreamsTest do
     {:ok, late} = GenServer.call(@server, :follow, 60_000)
     report.()
 
-    assert {reason, _} = catch_exit(GenServer.call(late, :next, 60_000))
+    assert {reason, _} = catch_exit(GenServer.call(late, {:next, :infinity}, 60_000))
     assert reason in [:noproc, :normal]
-    assert GenServer.call(kept, :next, 60_000) == {:ok, [1]}
+    assert GenServer.call(kept, {:next, :infinity}, 60_000) == {:ok, [1]}
   end
 end

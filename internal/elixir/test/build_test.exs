@@ -80,13 +80,12 @@ defmodule Gonode.BuildTest do
     text
   end
 
-  test "a build removes what earlier versions have left in priv" do
+  test "a build removes a prebuilt executable and its copy" do
     write(@prebuilt, "old")
     write(Path.join(Mix.Project.app_path(), @prebuilt), "old")
     build()
 
     assert Path.wildcard("**/stock") == ["_build/test/lib/shop/ebin/stock", "native/stock"]
-    refute File.exists?(Path.join(Mix.Project.app_path(), "priv"))
     assert notice() =~ "Deleted #{@prebuilt}"
     refute_received {:mix_shell, _, _}
   end
@@ -122,11 +121,6 @@ defmodule Gonode.BuildTest do
     File.rm!("stock.ex")
     assert Build.recompile?(build)
     assert File.ls!(Mix.Project.compile_path()) == ["mailer"]
-  end
-
-  test "a module that an earlier version has compiled is compiled again" do
-    client = Service.client(Shop.Stock, name: :stock, dir: "native/stock")
-    assert Build.recompile?(%{client: client, output: @prebuilt, sources: [], checksum: ""})
   end
 
   test "in development, only the files that Go reads cause a build" do

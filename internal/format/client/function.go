@@ -18,8 +18,8 @@ type call struct {
 	results   []string
 }
 
-// newCall returns the variant of f that takes all parameters. The parameter types come from accepted, or from f.Params if the
-// service is too old to report which types it accepts.
+// newCall returns the variant of f that takes all parameters. The parameter types come from accepted, or from f.Params if
+// accepted is empty.
 func newCall(f contract.Function, accepted []etf.TypeSpec, types *types) call {
 	c := call{Function: f, name: f.Name, variables: variables(f.Params), results: []string{":ok", "{:error, term()}"}}
 	if slices.Contains(reserved, f.Name) {

@@ -62,7 +62,7 @@ func replacedTypes(s *contract.Service) map[string]etf.TypeSpec {
 		}
 		return replacements
 	}
-	// The service is too old to describe what it accepts.
+	// Fingerprint leaves out what the service accepts.
 	for _, f := range s.Functions {
 		for _, p := range f.Params {
 			if spec := specs[p.Type.Name]; p.Options && len(spec.Keys) > 0 {
@@ -98,8 +98,7 @@ func resultTypes(s *contract.Service, specs map[string]etf.TypeSpec) map[string]
 	return found
 }
 
-// asOptions returns the type of an options struct: a keyword list or a map in which every key is optional. It is used for
-// older services, which don't describe the values that they accept.
+// asOptions returns the type of an options struct: a keyword list or a map in which every key is optional.
 func asOptions(s etf.TypeSpec) etf.TypeSpec {
 	s.Keys = slices.Clone(s.Keys)
 	for i := range s.Keys {

@@ -15,11 +15,11 @@ type Service struct {
 	Name      string
 	Functions []Function // in alphabetical order
 	Types     []etf.NamedSpec
-	Accepted  Accepted // empty if the service was built with an older gonode
+	Accepted  Accepted
 }
 
 // Accepted describes the arguments that a service accepts. These types are wider than Param.Type, which describes only how
-// the parameter's Go type is encoded. Older versions of the gonode client command use only Param.Type.
+// the parameter's Go type is encoded.
 type Accepted struct {
 	Params map[string][]etf.TypeSpec // keyed by function name; an upload is described by the type of its items
 	Types  []etf.NamedSpec           // named types, whose names don't clash with those in Service.Types

@@ -126,7 +126,7 @@ func (p sysProcess) status() etf.Tuple {
 
 // TimeoutHandler is a Target that handles the system message {timed_out, Pid}. A generated module sends it when the
 // latest call from Pid has timed out, to cover the cases that Inbound.OnLateReply misses. Using a system message is safe,
-// because older programs and other servers ignore system messages that they don't know.
+// because other servers ignore system messages that they don't know.
 type TimeoutHandler interface {
 	process.Target
 	CallTimedOut(caller gen.PID)

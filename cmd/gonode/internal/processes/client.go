@@ -93,7 +93,7 @@ func Client(a *cli.App) *cobra.Command {
 
 func explainDescribeError(err error, target string) error {
 	if errors.Is(err, node.ErrUndef) {
-		return cli.WithHint(err, "%s is not a Go node, or uses an older version of gonode", target)
+		return cli.WithHint(err, "%s is not a Go node", target)
 	}
 	if e, ok := errors.AsType[*etf.Error](err); ok {
 		text := strings.TrimPrefix(e.Error(), "error ")
