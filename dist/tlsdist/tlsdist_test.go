@@ -187,6 +187,9 @@ func TestParsesErlangOptionsFile(t *testing.T) {
 	require.Equal(t, options{certfile: "/certs/tls.crt", keyfile: "/certs/tls.key", depth: 10, verify: true, required: true}, server)
 	require.Equal(t, options{certfile: "/a", depth: 10, verify: true, wildcards: true}, client)
 
+	_, _, err = parseOptions([]byte("[{server,\n[{certfile, \"/b\xfcro.pem\"}]}]."))
+	require.EqualError(t, err, "ssl_dist.conf: line 2: the text is not UTF-8: save the file as UTF-8")
+
 	// This form appears in RabbitMQ's guide.
 	_, server, err = parseOptions([]byte(`[{server, [{certfile, "/a"}, {password, "bunnies"}, {secure_renegotiate, true},
 		{ciphers, ["ECDHE-RSA-AES256-GCM-SHA384", "ECDHE-ECDSA-CHACHA20-POLY1305", {rsa,aes_128_cbc,sha}, "unknown"]}]}].`))

@@ -3,8 +3,6 @@
 package input
 
 import (
-	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -12,8 +10,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"gonode/internal/util/lazy"
 )
@@ -32,38 +31,28 @@ func LineAt(text string, offset int) int {
 	return 1 + strings.Count(text[:min(max(offset, 0), len(text))], "\n")
 }
 
-// Text converts the contents of a file to UTF-8 with "\n" line endings. It accepts UTF-8 and UTF-16, with or without a
+// Text converts the contents of a file to UTF-8 with "\n" line endings. It accepts UTF-8, UTF-16 with a
 // byte-order mark, and the line endings of all systems. Bytes in other encodings are left unchanged.
 func Text(data []byte) string { return lineEnds.Replace(string(Key(data))) }
 
-// Decode is like Text, but returns a *LineError for the first line that isn't valid UTF-8 or UTF-16.
+// Decode is like Text, but returns a *LineError for the first line that isn't UTF-8 text.
 func Decode(data []byte) (string, error) {
 	text := Text(data)
-	if !utf8.ValidString(text) {
-		at := strings.IndexRune(strings.ToValidUTF8(text, "\ufffd"), utf8.RuneError)
-		return "", &LineError{LineAt(text, at), "the text is not UTF-8: save the file as UTF-8"}
+	if at := strings.IndexByte(strings.ToValidUTF8(text, "\x00"), 0); at >= 0 { // UTF-16 has zero bytes, but can be valid UTF-8
+		return "", &LineError{LineAt(text, at), NotUTF8}
 	}
 	return text, nil
 }
 
-// Key converts the contents of a key file from UTF-16 to UTF-8 if necessary, and removes any byte-order mark. It changes
-// nothing else, so keys may be binary. Without a byte-order mark, UTF-16 is only recognized if it begins with four ASCII
-// characters.
-func Key(data []byte) []byte {
-	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
-		units := make([]uint16, len(data)/2)
-		_, _ = binary.Decode(data, order, units)
-		text := string(utf16.Decode(units))
-		if len(data)%2 == 0 && beginning().MatchString(text) && !strings.ContainsRune(text, utf8.RuneError) {
-			data = []byte(text)
-			break
-		}
-	}
-	return bytes.TrimPrefix(data, []byte("\ufeff"))
-}
+// NotUTF8 is the problem of a file in another encoding.
+const NotUTF8 = "the text is not UTF-8: save the file as UTF-8"
 
-// beginning matches text that starts with a byte-order mark or four ASCII characters.
-var beginning = lazy.Regexp(`^(?:\x{feff}|[\x01-\x7f]{4})`)
+// Key converts the contents of a key file to UTF-8 if they start with a byte-order mark, and removes that mark. Other contents
+// stay as they are, so keys may be binary.
+func Key(data []byte) []byte {
+	key, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), data) // these decoders never fail
+	return key
+}
 
 // lineEnds replaces the line endings of Windows and classic Mac OS.
 var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")

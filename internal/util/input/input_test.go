@@ -24,11 +24,9 @@ func encodings(text string) map[string]string {
 	windows := strings.ReplaceAll(text, "\n", "\r\n")
 	return map[string]string{
 		"plain": text, "byte-order mark": "\ufeff" + text, "Windows": windows,
-		"old Mac":           strings.ReplaceAll(text, "\n", "\r"),
-		"Notepad":           utf16In(binary.LittleEndian, "\ufeff"+windows),
-		"UTF-16 BE":         utf16In(binary.BigEndian, "\ufeff"+text),
-		"UTF-16 LE, no BOM": utf16In(binary.LittleEndian, text),
-		"UTF-16 BE, no BOM": utf16In(binary.BigEndian, text),
+		"old Mac":   strings.ReplaceAll(text, "\n", "\r"),
+		"Notepad":   utf16In(binary.LittleEndian, "\ufeff"+windows),
+		"UTF-16 BE": utf16In(binary.BigEndian, "\ufeff"+text),
 	}
 }
 
@@ -47,9 +45,11 @@ func TestDecode(t *testing.T) {
 
 	_, err = Decode([]byte("a\nb\n# B\xfcro\n"))
 	require.EqualError(t, err, "line 3: the text is not UTF-8: save the file as UTF-8")
-	random := []byte{0xff, 0xfe, 0x00, 0xd8, 0x00, 0x01, 0x80}
-	require.Equal(t, random, Key(random), "a key can be any bytes")
-	require.Equal(t, random[:6], Key(random[:6]), "half a surrogate pair is no text")
+	_, err = Decode([]byte("a\x00\n\x00"))
+	require.EqualError(t, err, "line 1: the text is not UTF-8: save the file as UTF-8", "UTF-16 without a byte-order mark")
+	for _, key := range []string{"\xff\x00\xd8\xfe\x01\r\n\x80", "a\x00b\x00c\x00d\x00", "\xff", ""} {
+		require.Equal(t, key, string(Key([]byte(key))), "a key can be binary")
+	}
 }
 
 func TestReadFile(t *testing.T) {
