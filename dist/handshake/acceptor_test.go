@@ -72,8 +72,8 @@ func TestAcceptor(t *testing.T) {
 		"send_name to come":     {peer: packets(append(goodSendName(), "more"...), goodReply()), said: "ok"},
 		"no send_name":          {peer: packets(goodReply()), kind: ErrMalformed},
 		"send_name cut":         {peer: packets(goodSendName()[:15]), kind: ErrMalformed},
-		"wrong cookie":          {peer: packets(goodSendName(), appendReply(nil, 1, Digest("?", challengeB))), said: "ok", kind: ErrCookie, text: []string{"a@h uses a different cookie"}},
-		"no cookie for it":      {peer: packets(goodSendName(), appendReply(nil, 1, Digest("", challengeB))), change: func(a *Acceptor) { a.Cookie = "" }, said: "ok", kind: ErrCookie, text: []string{"no cookie"}},
+		"wrong cookie":          {peer: packets(goodSendName(), appendReply(nil, 1, digestOf("?", challengeB))), said: "ok", kind: ErrCookie, text: []string{"a@h uses a different cookie"}},
+		"no cookie for it":      {peer: packets(goodSendName(), appendReply(nil, 1, digestOf("", challengeB))), change: func(a *Acceptor) { a.Cookie = "" }, said: "ok", kind: ErrCookie, text: []string{"no cookie"}},
 		"does not want us":      {peer: packets(goodSendName()), said: "ok", kind: ErrHangup, text: []string{"see its log"}},
 		"reply too long":        {peer: packets(goodSendName(), append(goodReply(), 0)), said: "ok", kind: ErrMalformed},
 		"no reply":              {peer: packets(goodSendName(), goodAck()), said: "ok", kind: ErrMalformed},
@@ -139,7 +139,7 @@ func TestReplacingConnectionRequiresCookie(t *testing.T) {
 		"wrong cookie": {cookie: "?", kind: ErrCookie},
 	} {
 		t.Run(name, func(t *testing.T) {
-			reply := appendReply(nil, challengeA, Digest(test.cookie, challengeB))
+			reply := appendReply(nil, challengeA, digestOf(test.cookie, challengeB))
 			conn := newScriptedConn(packets(goodSendName(), status("true"), reply))
 			a := newAcceptor()
 			a.Admit = func(peer dist.Hello) Admission {

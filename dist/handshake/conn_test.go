@@ -97,8 +97,8 @@ func newAcceptor() *Acceptor {
 // The packets of a successful handshake.
 func goodSendName() []byte  { return appendSendName(nil, helloA()) }
 func goodChallenge() []byte { return appendChallenge(nil, helloB(), challengeB) }
-func goodReply() []byte     { return appendReply(nil, challengeA, Digest(testCookie, challengeB)) }
-func goodAck() []byte       { return appendAck(nil, Digest(testCookie, challengeA)) }
+func goodReply() []byte     { return appendReply(nil, challengeA, digestOf(testCookie, challengeB)) }
+func goodAck() []byte       { return appendAck(nil, digestOf(testCookie, challengeA)) }
 
 // requireFailure checks that err is of the given kind, contains each string in text, and has the properties that all
 // handshake errors share.
@@ -119,7 +119,7 @@ func requireFailure(t testing.TB, err error, kind error, text ...string) {
 		require.ErrorContains(t, err, s)
 	}
 	for _, n := range []uint32{challengeA, challengeB} {
-		d := Digest(testCookie, n)
+		d := digestOf(testCookie, n)
 		for _, secret := range []string{testCookie, hex.EncodeToString(d[:]), fmt.Sprint(n), fmt.Sprintf("%x", n)} {
 			require.NotContains(t, err.Error(), secret)
 		}

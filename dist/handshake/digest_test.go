@@ -24,12 +24,12 @@ func TestDigest(t *testing.T) {
 		{"a\x00b", 7, hexDigest("a\x00b7")},          // zero is a valid character
 		{"\xff\xfe", 9, hexDigest("\xff\xfe" + "9")}, // invalid UTF-8
 	} {
-		d := Digest(test.cookie, test.challenge)
+		d := digestOf(test.cookie, test.challenge)
 		require.Equal(t, test.want, hex.EncodeToString(d[:]), "%q %d", test.cookie, test.challenge)
 	}
-	require.NotEqual(t, Digest("Ł", 1), Digest("A", 1))
-	require.True(t, sameDigest(Digest("a", 1), Digest("a", 1)))
-	require.False(t, sameDigest(Digest("a", 1), Digest("a", 2)))
+	require.NotEqual(t, digestOf("Ł", 1), digestOf("A", 1))
+	require.True(t, sameDigest(digestOf("a", 1), digestOf("a", 1)))
+	require.False(t, sameDigest(digestOf("a", 1), digestOf("a", 2)))
 }
 
 func TestRandomChallenge(t *testing.T) {

@@ -67,7 +67,7 @@ func FuzzInitiator(f *testing.F) {
 		}
 		conn := newScriptedConn(in)
 		res, err := i.Handshake(ctx, conn)
-		digest := Digest(testCookie, challengeA)
+		digest := digestOf(testCookie, challengeA)
 		requireAuthenticated(t, conn, res, err, digest[:])
 	})
 }
@@ -85,7 +85,7 @@ func FuzzAcceptor(f *testing.F) {
 		f.Add(r.sent, 0)
 	}
 	f.Fuzz(func(t *testing.T, in []byte, admission int) {
-		digest := Digest(testCookie, challengeB)
+		digest := digestOf(testCookie, challengeB)
 		a := newAcceptor()
 		a.Admit = func(dist.Hello) Admission { return Admission(admission) }
 		conn := newScriptedConn(in)

@@ -56,7 +56,7 @@ func TestInitiator(t *testing.T) {
 		"challenge cut":             {peer: packets(status("ok"), goodChallenge()[:20]), kind: ErrMalformed, text: []string{"at byte"}},
 		"challenge of the future":   {peer: packets(status("ok"), append(goodChallenge(), "more"...), goodAck())},
 		"our cookie is wrong":       {peer: packets(status("ok"), goodChallenge()), kind: ErrCookie, text: []string{"b@h uses a different cookie"}},
-		"its cookie is wrong":       {peer: packets(status("ok"), goodChallenge(), appendAck(nil, Digest("?", challengeA))), kind: ErrCookie, text: []string{"b@h"}},
+		"its cookie is wrong":       {peer: packets(status("ok"), goodChallenge(), appendAck(nil, digestOf("?", challengeA))), kind: ErrCookie, text: []string{"b@h"}},
 		"no ack":                    {peer: packets(status("ok"), goodChallenge(), goodReply()), kind: ErrMalformed},
 		"ack too long":              {peer: packets(status("ok"), goodChallenge(), append(goodAck(), 0)), kind: ErrMalformed, text: []string{"left over"}},
 		"empty packet":              {peer: []byte{0, 0}, kind: ErrMalformed, text: []string{"length 0"}},

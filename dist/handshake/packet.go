@@ -168,11 +168,11 @@ func open(b []byte, tag byte, what string) wire.Reader {
 	return r
 }
 
-// Digest returns the reply to a challenge: the MD5 digest of the cookie followed by the challenge in decimal
+// digestOf returns the reply to a challenge: the MD5 digest of the cookie followed by the challenge in decimal
 // ("Distribution Handshake" in the ERTS user's guide). As with erl -setcookie, characters up to code point 255 are
 // encoded as one byte. Other characters and invalid UTF-8 are used unchanged. The protocol requires MD5. The cookie
 // prevents accidental connections, but doesn't protect against attackers who can read the network traffic.
-func Digest(cookie string, challenge uint32) [md5.Size]byte {
+func digestOf(cookie string, challenge uint32) [md5.Size]byte {
 	b := make([]byte, 0, len(cookie)+10)
 	for len(cookie) > 0 {
 		r, n := utf8.DecodeRuneInString(cookie)

@@ -35,11 +35,9 @@ const portAdvice = "stop the program that is using the port (possibly an older i
 // describe returns an error as a line of text, and its remedy or "".
 func (a *App) describe(err error) (line, hint string) {
 	line, hint = advice.Split(err)
-	if e, ok := errors.AsType[dist.NameError](err); ok && a.hasFlag("name") {
-		if name, cause := e.SuggestedName(); name != "" {
-			line = advice.WithCause(line, e, cause)
-			hint = "use --name " + name
-		}
+	if e, ok := errors.AsType[dist.NameError](err); ok && e.SuggestedName != "" && a.hasFlag("name") {
+		line = advice.WithCause(line, e, e.Reason)
+		hint = "use --name " + e.SuggestedName
 	}
 	return line, cmp.Or(hintOf(err), a.remedy(err, hint))
 }
@@ -71,7 +69,7 @@ func (a *App) remedy(err error, general string) string {
 	}
 	hasDoctor := a.Name == "" // other programs have no such command
 	if hasDoctor && hasUnknownCause(err, failed.Stage) {
-		return general + "; to find the cause, run gonode doctor " + failed.Node
+		return advice.Join(general, "to find the cause, run gonode doctor "+failed.Node)
 	}
 	return general
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/spf13/cobra"
@@ -8,6 +9,7 @@ import (
 
 	"gonode/dist"
 	"gonode/dist/handshake"
+	"gonode/node"
 )
 
 func TestRemedyFollowsFromCause(t *testing.T) {
@@ -30,4 +32,9 @@ func TestRemedyFollowsFromCause(t *testing.T) {
 			require.Contains(t, hint, tc.want)
 		})
 	}
+}
+
+func TestDoctorCanBeTheOnlyRemedy(t *testing.T) {
+	_, hint := new(App).describe(&node.ConnectError{Node: "a@h", Stage: node.StageConnect, Err: errors.New("failed")})
+	require.Equal(t, "to find the cause, run gonode doctor a@h", hint)
 }

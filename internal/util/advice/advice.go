@@ -33,10 +33,15 @@ func WithCause(text string, inner error, cause string) string {
 // Add adds a remedy to err. If err already has one, that one comes first.
 func Add(err error, remedy string) Adviser {
 	cause, earlier := Split(err)
-	if earlier != "" {
-		remedy = earlier + "; " + remedy
+	return &advised{err: err, cause: cause, remedy: Join(earlier, remedy)}
+}
+
+// Join returns two remedies as one text. The first one may be empty.
+func Join(first, second string) string {
+	if first == "" {
+		return second
 	}
-	return &advised{err: err, cause: cause, remedy: remedy}
+	return first + "; " + second
 }
 
 type advised struct {
