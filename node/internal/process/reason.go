@@ -162,11 +162,23 @@ func (e *Exception) Error() string {
 	case isElixir:
 		return x.String()
 	}
+	if function, ok := e.undefinedFunction(); ok {
+		return "exception error: undefined function " + function
+	}
 	text := fmt.Sprintf("exception %s: %s", string(e.Class), etf.FormatLimit(e.Reason, maxText))
 	if e.banner != "" {
 		text += ": " + e.banner
 	}
 	return text
+}
+
+// undefinedFunction returns the function that an undef error is about, as Module:Function/Arity.
+func (e *Exception) undefinedFunction() (string, bool) {
+	if e.Class != ClassError || e.Reason != gen.Atom("undef") || len(e.Stack) == 0 {
+		return "", false
+	}
+	top, ok := frameOf(e.Stack[0])
+	return top.String(), ok
 }
 
 // maxText is the maximum length in bytes of a formatted term in an error message.
