@@ -96,14 +96,17 @@ func (k Kubernetes) strategy(preset string, q Query) (*Strategy, error) {
 	if err := k.check(preset); err != nil {
 		return nil, err
 	}
+	s := &Strategy{preset: preset, oneFamily: true, Basename: k.Basename}
 	if q.Type == TypeSRV && k.PortName != "" {
+		s.portName = k.PortName
 		q.Name = "_" + k.PortName + "._tcp."
 	}
 	q.Name += k.Service
 	if namespace := k.namespace(); !isInvalidLabel(namespace) { // otherwise, rely on the pod's search domains
 		q.Name += "." + namespace + ".svc." + k.domain() + "."
 	}
-	return &Strategy{preset: preset, oneFamily: true, Basename: k.Basename, Queries: []Query{q}}, nil
+	s.Queries = []Query{q}
+	return s, nil
 }
 
 // split breaks up a qualified Service such as "shop.prod.svc.cluster.local" into Service, Namespace and ClusterDomain. It

@@ -123,6 +123,14 @@ func TestKubernetesFindsPodsOfHeadlessService(t *testing.T) {
 	require.Equal(t, "app@app-0.app.ns.svc.k8s.test=app-0.app.ns.svc.k8s.test:9100", run(k.SRV()))
 }
 
+func TestUnknownPortNameIsBlamed(t *testing.T) {
+	server := dnstest.Start(t, "_dist._tcp.app.ns.svc.k8s.test. 30 IN SRV 0 50 9100 app-0.app.ns.svc.k8s.test.")
+	s, err := Kubernetes{Service: "app", Namespace: "ns", ClusterDomain: "k8s.test", PortName: "erlang"}.SRV()
+	require.NoError(t, err)
+	s.Server = server.Addr()
+	require.ErrorContains(t, strategytest.Run(t, s).Next().Partial, `check port_name: the Service needs a TCP port named "erlang"`)
+}
+
 // With libcluster, the kubernetes-dns strategy is also used outside Kubernetes, so plain DNS names must work too.
 func TestServiceNamesAlsoResolveOutsideKubernetes(t *testing.T) {
 	server := dnstest.Start(t, "tasks.shop. 30 IN A 10.0.0.1", "shop.service.consul. 30 IN A 10.0.0.2",
