@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"crypto/rand"
 	"fmt"
 	"os"
 	"os/exec"
@@ -10,9 +11,10 @@ import (
 )
 
 // CommandDir returns the directory with the programs that this process has built. [Main] removes it.
-func CommandDir() string {
-	return filepath.Join(os.TempDir(), fmt.Sprintf("gonode-test-%d", os.Getpid()))
-}
+func CommandDir() string { return filepath.Join(os.TempDir(), commandDirName) }
+
+// commandDirName is random, because processes in different PID namespaces can have the same ID.
+var commandDirName = "gonode-test-" + rand.Text()[:8]
 
 // BuildCommand builds gonode into [CommandDir], unless it is already there. [Cluster.Shell] calls it, so a test needs
 // to call it only if it uses the executable directly, or if the build must not delay a later step.
