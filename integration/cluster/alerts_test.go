@@ -210,7 +210,7 @@ func alertStories() map[string]alertStory {
 				`gonode_reconnects_total{instance="%"}`: rising,
 			},
 		},
-		"a TCP probe, as earlier releases count it": {
+		"other programs close their connections during the handshake": {
 			series: map[string]string{`gonode_handshakes_total{instance="%",direction="in",result="closed"}`: rising},
 		},
 		"handshakes time out, and connections are lost briefly": {

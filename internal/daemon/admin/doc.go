@@ -1,5 +1,5 @@
-// Package admin implements a node's HTTP API; most programs don't need it and should use package daemon, which starts
-// the server for them. The API exposes the state of a running node to operators and monitoring systems. It has no
+// Package admin implements a node's HTTP API, which package daemon starts.
+// The API exposes the state of a running node to operators and monitoring systems. It has no
 // endpoint that reconfigures or controls a node, and its responses don't include the cookie or the secrets in the
 // configuration.
 //

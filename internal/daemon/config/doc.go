@@ -1,5 +1,5 @@
-// Package config reads the configuration for package daemon; most programs don't need it and should use package daemon
-// instead. It builds the configuration of a node from YAML files, environment variables and flags.
+// Package config reads the configuration for package daemon.
+// It builds the configuration of a node from YAML files, environment variables and flags.
 //
 // [Load] and [Parse] read a file, [FromEnv] reads the LIBCLUSTER_* environment variables, and [Given] takes values from
 // flags and other sources. Each returns a [Layer]. [Merge] combines layers, with later layers overriding earlier ones,

@@ -1,5 +1,4 @@
-// Package hooks implements the --hook flag of package daemon; most programs don't need it and should subscribe with
-// package events instead. It runs a program, or calls a webhook, for each event of a node.
+// Package hooks implements the --hook flag of package daemon. It runs a program, or calls a webhook, for each event of a node.
 //
 // A [Hook] consists of a [Filter] that selects events, and a program or URL. A [Runner] runs hooks. Each hook has its
 // own queue and workers, so a hook that hangs delays neither the node nor other hooks. When a queue is full, events are
