@@ -50,7 +50,7 @@ var testedElsewhere = map[string]string{
 	"docs/performance.md erlang":             "TestCallerCanSetDelaySendAsInManual",
 	"docs/tls.md erlang Setup":               "TestTLSGuide",
 	"docs/tls.md sh Setup":                   "TestTLSGuide",
-	"docs/upgrading.md sh":                   "TestPublishingStepsWork in integration/release",
+	"CHANGELOG.md sh":                        "TestPublishingStepsWork in integration/release",
 	"integration/release/README.md sh":       "TestPublishingStepsWork in integration/release",
 }
 

@@ -50,13 +50,13 @@ func TestPublishingStepsWork(t *testing.T) {
 	}
 	require.Contains(t, o.shell(t, o.clone, "git switch -q -c other; ! make tag VERSION=v0.3.0 2>&1"), "on the branch main")
 
-	upgrading := o.page(t, "docs/upgrading.md")
+	changelog := o.page(t, "CHANGELOG.md")
 	t.Run("upgrade", func(t *testing.T) {
 		s.shell(t, s.dir, "mkdir old; cp "+o.clone+"/examples/subscribe/main.go old; cd old; go mod init old\n"+useOldPath+
-			manual.Blocks(upgrading, "sh")[0]+"go build")
+			manual.Blocks(changelog, "sh")[0]+"go build")
 		require.Contains(t, s.shell(t, s.dir, "go version -m old/old"), "dep\t"+address+"\tv0.2.0\t")
 	})
-	t.Run("mix", func(t *testing.T) { s.testMixProject(t, readme, upgrading) })
+	t.Run("mix", func(t *testing.T) { s.testMixProject(t, readme, changelog) })
 	t.Run("tests", func(t *testing.T) { o.shell(t, o.clone, "go build ./... ./integration/...; GONODE_TEST= make test") })
 }
 
@@ -67,7 +67,7 @@ const useOldPath = `sed -i 's|"` + address + `/|"gonode/|' *.go
 
 // testMixProject adds gonode and a service to a new Mix project as the README says, and calls the service. It
 // calls it again after the upgrade steps for the new module path.
-func (s *site) testMixProject(t *testing.T, readme, upgrading string) {
+func (s *site) testMixProject(t *testing.T, readme, changelog string) {
 	needs.Elixir(t)
 	out, err := exec.Command("../otp.sh", "--dir").Output()
 	require.NoError(t, err)
@@ -83,8 +83,8 @@ func (s *site) testMixProject(t *testing.T, readme, upgrading string) {
 	call := `mix run -e '{:ok, _} = Supervisor.start_link([Shop.Stock], strategy: :one_for_one); IO.inspect(Shop.Stock.hello("you"))'`
 	require.Contains(t, s.shell(t, project, withMix+call), "Hello, you!")
 
-	steps := strings.Replace(manual.Blocks(upgrading, "sh")[0], line(t, upgrading, "go get "),
-		regexp.MustCompile("`(go mod edit .*?)`").FindStringSubmatch(upgrading)[1], 1)
+	steps := strings.Replace(manual.Blocks(changelog, "sh")[0], line(t, changelog, "go get "),
+		regexp.MustCompile("`(go mod edit .*?)`").FindStringSubmatch(changelog)[1], 1)
 	s.shell(t, filepath.Join(project, "native/stock"), useOldPath+steps+"go test .")
 	require.Contains(t, s.shell(t, project, withMix+call), "Hello, you!")
 }
