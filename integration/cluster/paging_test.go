@@ -26,6 +26,12 @@ type pager string
 func newPager(t *testing.T) pager {
 	path := filepath.Join(t.TempDir(), "events")
 	require.NoError(t, os.WriteFile(path, nil, 0o600))
+	t.Cleanup(func() {
+		if t.Failed() {
+			events, _ := os.ReadFile(path)
+			t.Logf("the pager has received:\n%s", events)
+		}
+	})
 	return pager(path)
 }
 

@@ -133,7 +133,7 @@ func TestStreamFailsWhenOwnerExits(t *testing.T) {
 		harness.Eval(t, b, "{error,normal}", `Reader = self(),
 			Owner = spawn(fun() -> Reader ! gen_server:call({log, 'log@127.0.0.1'}, follow), receive stop -> ok end end),
 			Stream = receive {ok, Pid} -> Pid end,
-			Next = gen_server:send_request(Stream, next),
+			Next = gen_server:send_request(Stream, {next, infinity}),
 			{error, {badarg, _}} = gen_server:call(Stream, other), %% then the reader waits
 			Owner ! stop,
 			case gen_server:wait_response(Next, infinity) of {error, {Why, _}} -> {error, Why}; Reply -> Reply end`)
