@@ -142,6 +142,7 @@ func (d discoveryScenario) run(c *harness.Cluster, instance string) *harness.Pro
 		return b
 	}
 	stop := func(b *beam.Node) {
+		awaitShutdownMonitor(t, b)
 		require.NoError(t, b.Leave(harness.Context(t)))
 		p.Prints("down " + b.Name())
 	}

@@ -86,7 +86,12 @@ func (s *shop) awaitScan(name string) {
 		figures := operator.Member(name + "@127.0.0.1").Figures
 		return figures != nil && figures.Version == "shop 1"
 	})
-	harness.EvalWithin(s.t, s.nodes[name], "true",
+	awaitShutdownMonitor(s.t, s.nodes[name])
+}
+
+// awaitShutdownMonitor waits until the health checks can tell a node's shutdown from a crash.
+func awaitShutdownMonitor(t *testing.T, b *beam.Node) {
+	harness.EvalWithin(t, b, "true",
 		"lists:any(fun(P) -> is_pid(P) andalso node(P) =/= node() end, element(2, process_info(whereis(kernel_safe_sup), monitored_by)))")
 }
 
