@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"fmt"
+	"net"
 	"testing"
 
 	"github.com/miekg/dns"
@@ -15,8 +16,13 @@ import (
 	"gonode/strategy"
 )
 
-// The test isn't parallel, because it replaces the resolver. It needs several loopback addresses, which macOS doesn't have.
+// The test isn't parallel, because it replaces the resolver.
 func TestNodeHiddenByStaleRecordIsConnectedOnceRecordIsCorrected(t *testing.T) {
+	ln, err := net.Listen("tcp", "127.0.0.2:0")
+	if err != nil {
+		t.Skip("this machine has only one loopback address:", err)
+	}
+	ln.Close()
 	const jobRecord = "job.test. 0 IN A 127.0.0.2"
 	server := useDNS(t, jobRecord, "web.test. 0 IN A 127.0.0.2")
 	listen := func(ip string, port int) func(*Config) {
