@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -139,7 +140,7 @@ func TestAwaitClusterWaitsUntilLastMemberHasStopped(t *testing.T) {
 func TestFormJoinsDespiteDeadMember(t *testing.T) {
 	eachNetworkOf(t, harness.Newest(t), func(t *testing.T, on network) {
 		h := newFormHosts(t, on, 4, 4, func(h *formHosts) string {
-			h.change = func(o *beam.Options) { o.Args = append(o.Args, "-kernel", "net_ticktime", "600") }
+			h.change = func(o *beam.Options) { o.Args[slices.Index(o.Args, "net_ticktime")+1] = "600" } // OTP 23 ignores a repeated flag
 			return ""
 		})
 		options := h.nodes[3].Options
