@@ -166,7 +166,9 @@ func (s *setUp) excludedNodes() *beam.Node {
 	configure(`"batch@*", "leaver@*"`)
 	require.NoError(s.T, p.Cmd.Process.Signal(syscall.SIGHUP))
 	awaitOutput(p, "configuration reloaded")
-	leaver.Eval(s.T, `global:sync(), case erlang:function_exported(global, disconnect, 0) of
+	// global:sync/0 returns before global has released its lock, and the release would connect the nodes again.
+	harness.Eval(s.T, leaver, "ok", "global:sync(), global:trans({global, self()}, fun() -> ok end)")
+	leaver.Eval(s.T, `case erlang:function_exported(global, disconnect, 0) of
 		true -> global:disconnect();
 		false -> disconnect_node('shop@127.0.0.1') % before OTP 25.1
 	end`)
