@@ -292,16 +292,23 @@ func TestPgtypeValuesRoundTripOrFail(t *testing.T) {
 			}
 			require.NoError(t, etf.CheckMarshal(typ))
 			require.NoError(t, etf.CheckUnmarshal(typ))
-			arrived := 0
+			arrived, nulls := 0, 0
 			for range rounds {
 				in, out := reflect.New(typ).Elem(), reflect.New(typ)
 				g.fill(in)
+				if meaning(in.Field(0)) == "NULL" {
+					nulls++
+				}
 				if roundTrip(in.Interface(), out.Interface()) == nil {
 					arrived++
 					require.Equal(t, meaning(in), meaning(out.Elem()), "%v: %+v", typ, in)
 				}
 			}
-			require.Greater(t, arrived, rounds/10, "%v is hardly usable", typ)
+			if _, isUUID := example.(pgtype.UUID); isUUID && options == "postgrex,decimal" {
+				require.Equal(t, nulls, arrived, "no UUID is a decimal number, so only NULL arrives")
+			} else {
+				require.Greater(t, arrived, rounds/10, "%v is hardly usable", typ)
+			}
 		}
 	}
 }
