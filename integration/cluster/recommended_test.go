@@ -166,7 +166,7 @@ func (s *setUp) excludedNodes() *beam.Node {
 	configure(`"batch@*", "leaver@*"`)
 	require.NoError(s.T, p.Cmd.Process.Signal(syscall.SIGHUP))
 	awaitOutput(p, "configuration reloaded")
-	// global:sync/0 returns before global has released its lock, and the release would connect the nodes again.
+	// global:sync/0 can return while global still holds its lock. Unlocking after the disconnect would reconnect the nodes.
 	harness.Eval(s.T, leaver, "ok", "global:sync(), global:trans({global, self()}, fun() -> ok end)")
 	leaver.Eval(s.T, `case erlang:function_exported(global, disconnect, 0) of
 		true -> global:disconnect();
