@@ -14,7 +14,7 @@ var (
 	rawJSONType    = reflect.TypeFor[json.RawMessage]()
 )
 
-// jsonMethod returns the method of t that encoding/json calls in the role of method. Since Go 1.27, that may be a newer one,
+// jsonMethod returns the method of t that encoding/json calls in the role of method. That may be a newer one,
 // such as MarshalJSONTo for MarshalJSON. Methods are given as interface types.
 func jsonMethod(t, method reflect.Type) reflect.Type {
 	if newer := successors[method]; newer != nil && t.Implements(newer) {

@@ -126,7 +126,6 @@ func shutDownUnderLoad(t *testing.T, random *rand.Rand) {
 					for n.Runtime().IsAlive() {
 						p, err := elixir.Node.Mailbox("")
 						assert.NoError(t, err)
-						// No duration is 0, which can crash the race detector of Go 1.26 (go.dev/issue/78156).
 						j := &job{kind: kind, duration: time.Millisecond + upTo(r, 60), sent: time.Now()}
 						if kind != "cast" && workers > 2 && r.IntN(4) == 0 {
 							j.duration *= 30 // outlasts the fixed waits of a shutdown

@@ -13,8 +13,7 @@ permissions:
   contents: read
 
 env:
-  GO_VERSION: 1.26.x # the latest patch release; go.mod names the oldest one
-  LATEST_GO_VERSION: 1.27.x
+  GO_VERSION: 1.27.x # the latest patch release; go.mod names the oldest one
 
 jobs:
   test:
@@ -31,20 +30,6 @@ jobs:
       - run: make lint
       - run: make test
       - run: sudo --preserve-env=HOME env "PATH=$PATH" make test-ci
-
-  # New users install the latest Go release.
-  latest-go:
-    if: github.event_name != 'schedule'
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v6
-      - uses: actions/setup-go@v6
-        with:
-          go-version: ${{ env.LATEST_GO_VERSION }}
-          check-latest: true
-          cache-dependency-path: "**/go.sum"
-      - run: make test
 
   # gonode has not been tested on these systems, so this job neither runs for a push nor fails the workflow.
   platforms:

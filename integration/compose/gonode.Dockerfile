@@ -1,5 +1,5 @@
 # A Go node for ../docker-compose.yml. It is like the image of deploy/Dockerfile, but compiles the command itself.
-ARG BASE=golang:1.26
+ARG BASE=golang:1.27
 FROM ${BASE} AS build
 WORKDIR /src
 COPY go.mod go.sum ./

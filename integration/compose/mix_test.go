@@ -41,13 +41,13 @@ func TestChangeToElixirCompilesNoGoInDocker(t *testing.T) {
 	}
 	page, err := os.ReadFile("../../docs/mix.md")
 	require.NoError(t, err)
-	lines := strings.Replace(manual.Blocks(string(page), "dockerfile")[0], "golang:1.26", "gonode-golang", 1)
+	lines := strings.Replace(manual.Blocks(string(page), "dockerfile")[0], "golang:1.27", "gonode-golang", 1)
 	write("Dockerfile", strings.Replace(mixDockerfile, "LINES", lines, 1))
 	write("tool", goTool)
 	_, err = s.run("sh", "-ec", `mkdir "$0/gonode" "$0/priv"
 		git -C ../.. -c safe.directory='*' ls-files -z | tar -C ../.. --null --ignore-failed-read -T - -c | tar -C "$0/gonode" -x
 		cd "$0"; cp -r gonode/examples/mix/* .; sed -i 's|"../.."|"/gonode"|' mix.exs
-		printf 'module stock\ngo 1.26\n' > native/stock/go.mod`, dir)
+		printf 'module stock\ngo 1.27\n' > native/stock/go.mod`, dir)
 	require.NoError(t, err)
 
 	// build returns the log of compiled packages in an image whose Elixir code has the given version.

@@ -197,7 +197,7 @@ func (s *site) testDockerfile(t *testing.T) {
 	s.docker(t, "rm "+name)
 
 	dockerfile := strings.NewReplacer(
-		"golang:1.26", name, "RUN CGO", "RUN "+commands+" && CGO",
+		"golang:1.27", name, "RUN CGO", "RUN "+commands+" && CGO",
 	).Replace(string(file))
 	source, err := os.ReadFile("../../examples/geo/main.go")
 	require.NoError(t, err)

@@ -40,12 +40,12 @@ defmodule Gonode.BuildTest do
       File.rm_rf!(dir)
     end)
 
-    write("stub/go.mod", "module gonode\ngo 1.26\n")
+    write("stub/go.mod", "module gonode\ngo 1.27\n")
     write("stub/node.go", "package gonode\n")
 
     write(@go_mod, """
     module stock
-    go 1.26
+    go 1.27
     require gonode v0.0.0
     replace gonode => ../../stub
     """)
@@ -66,7 +66,7 @@ defmodule Gonode.BuildTest do
   # Creates a version of a module, in a directory that the program's go.mod refers to.
   defp library(name, version, code \\ "") do
     dir = "#{name}-#{version}"
-    write("#{dir}/go.mod", "module example.org/#{name}\ngo 1.26\n")
+    write("#{dir}/go.mod", "module example.org/#{name}\ngo 1.27\n")
     write("#{dir}/#{name}.go", "package #{name}\n#{code}\n")
     write(@go_mod, "replace example.org/#{name} #{version} => ../../#{dir}\n", [:append])
   end
@@ -186,7 +186,7 @@ defmodule Gonode.BuildTest do
   end
 
   test "the build obeys go.mod, and ignores vendor and -mod" do
-    write(@go_mod, "toolchain go1.26.0\ngodebug x509negativeserial=1\n", [:append])
+    write(@go_mod, "toolchain go1.27.0\ngodebug x509negativeserial=1\n", [:append])
     write("native/stock/vendor/modules.txt", "")
     System.put_env("GOFLAGS", "-mod=vendor")
     build()
@@ -194,7 +194,7 @@ defmodule Gonode.BuildTest do
   end
 
   test "the build says what go.mod lacks" do
-    write("library/go.mod", "module example.org/library\ngo 1.26\n")
+    write("library/go.mod", "module example.org/library\ngo 1.27\n")
     write("library/library.go", "package library\n")
     replace = "replace example.org/library => #{inspect(Path.expand("library"))}\n"
     write(@go_mod, replace, [:append])

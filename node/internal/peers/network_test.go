@@ -91,7 +91,6 @@ func (n *node) dial(ctx context.Context, name gen.Atom, shake func(net.Conn) err
 	n.mu.Lock()
 	n.dials++
 	n.mu.Unlock()
-	// With Go 1.26, timers that are due at once can crash the race detector (go.dev/issue/78156).
 	if n.dialTime > 0 && !pace.Sleep(ctx, n.dialTime) {
 		return ctx.Err()
 	}
