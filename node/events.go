@@ -41,7 +41,7 @@ func (n *Node) checkHubClose() {
 }
 
 // exportEventFunctions exports a module with one function for each request that the event server handles, like skycluster's
-// Cluster.Events, and await_cluster. These functions require no permissions, and the program can override them with Export.
+// Cluster.Events, and those for await_cluster. They require no permissions, and the program can override them with Export.
 func (n *Node) exportEventFunctions(module string, server gen.Atom) error {
 	call := func(ctx context.Context, request ...any) (reply any, err error) {
 		err = n.Call(NoConnect(ctx), gen.ProcessID{Name: server, Node: n.name}, etf.Tuple(request), &reply)
@@ -59,5 +59,7 @@ func (n *Node) exportEventFunctions(module string, server gen.Atom) error {
 			return call(ctx, unsubscribe, pid)
 		}),
 		n.defaults.Add(module, "await_cluster", n.awaitCluster),
+		n.defaults.Add(module, "await_first", n.awaitFirst),
+		n.defaults.Add(module, "await_change", n.awaitChange),
 	)
 }

@@ -1,9 +1,7 @@
 package form
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"gonode/internal/util/bitset"
@@ -26,7 +24,7 @@ type group struct {
 	disputed    *node     // a member reports a connection to this node, which doesn't report it; see compareNames
 
 	noAutoConnect bool // View.NoAutoConnect is set for some member
-	isNew         bool // it is a single node that has never been part of a cluster
+	isNew         bool // it isn't a cluster; see newcomer.go
 
 	taken       bool // in this tick, the group was chosen for a join or is waiting for one
 	isKeptApart bool // in this tick, it is new, and isn't joined to other new nodes
@@ -62,9 +60,7 @@ func (rules *Rules) groups() []*group {
 		g.mesh = rules.meshOf(g, groups)
 		rules.findMissingPair(g)
 	}
-	slices.SortFunc(groups, func(a, b *group) int {
-		return cmp.Or(cmp.Compare(b.rank(), a.rank()), strings.Compare(a.first.Name, b.first.Name))
-	})
+	slices.SortFunc(groups, (*group).compare)
 	return groups
 }
 
@@ -119,7 +115,7 @@ func (rules *Rules) findMissingPair(g *group) {
 			continue
 		}
 		g.ready = latest(g.ready, n.lostAt.Add(settleFor))
-		if missing != nil {
+		if missing != nil && !n.isWaiting() { // a node that is waiting has nothing to lose
 			// The group may still be splitting, because nodes notice a dead peer up to half a net_ticktime apart. Even a lenient
 			// group waits for that, or one partition would be reported as many pairs, and a pair that keeps disconnecting
 			// would be reconnected every two seconds.

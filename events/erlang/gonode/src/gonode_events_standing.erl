@@ -1,0 +1,145 @@
+%% @private
+%% Finds out whether this node is part of its cluster, for gonode_events_await. It has joined if its
+%% application is running in the cluster on a peer. Only a Go node can tell that it is first.
+%%
+%% The peers may have no library, so they are only asked to run functions of OTP.
+-module(gonode_events_standing).
+
+-export([check/3, await_change/2, record_waiting/1, record_joined/2]).
+-export_type([application/0, expect/0, holdup/0, standing/0]).
+
+%% These persistent terms are waiting or joined, once a call has begun. Go nodes read the first one,
+%% which is about any application, so that one that has restarted knows which nodes are the cluster.
+-define(NODE_STAGE, {gonode_events, await_cluster}).
+-define(STAGE(Application), {gonode_events, await_cluster, Application}).
+
+-define(CALL_TIMEOUT, 1000).
+
+-type application() :: {ok, atom()} | undefined.
+-type expect() :: pos_integer() | infinity.
+-type holdup() :: no_forming_node | {waiting_for | too_few_nodes, [node()]}.
+
+%% With connected, global still has to synchronize with the peers, and it waits for the silent nodes.
+%% With leave, this node has to disconnect from its peers, because it keeps them from booting.
+-type standing() :: {connected, Peers :: [node()], Silent :: [node()]} | {leave, holdup()} | holdup().
+
+-spec record_waiting(application()) -> ok.
+record_waiting(Application) ->
+    Unset = [Key || Key <- [?NODE_STAGE, ?STAGE(Application)], persistent_term:get(Key, none) =:= none],
+    lists:foreach(fun(Key) -> persistent_term:put(Key, waiting) end, Unset).
+
+-spec record_joined(application(), [node()]) -> ok.
+record_joined(Application, GoNodes) ->
+    persistent_term:put(?NODE_STAGE, joined),
+    persistent_term:put(?STAGE(Application), joined),
+    erpc:multicast(GoNodes, cluster_events, await_cluster, [true]).
+
+%% Returns true as soon as the Go node would respond differently, or false after Time milliseconds.
+-spec await_change(node(), non_neg_integer()) -> boolean().
+await_change(GoNode, Time) ->
+    erpc:multicall([GoNode], cluster_events, await_change, [Time], Time + ?CALL_TIMEOUT) =:= [{ok, true}].
+
+-spec check([node()], application(), expect()) -> standing().
+check(GoNodes, Application, Expect) ->
+    HasJoined = persistent_term:get(?NODE_STAGE) =:= joined,
+    case ask_go_nodes(GoNodes, await_cluster, [HasJoined]) of
+        {joined, Peers, Silent} when Application =:= undefined ->
+            {connected, Peers, Silent}; % without an application, any member counts
+        {State, Peers, Silent} = Response ->
+            case stages(Application, common(Peers, nodes())) of
+                {[], Waiting} when State =:= first -> start(Response, Waiting, Expect);
+                {[], Waiting} -> start(ask_if_first(GoNodes, Response), Waiting, Expect);
+                {_Members, _Waiting} -> {connected, Peers, Silent}
+            end;
+        Holdup ->
+            case stages(Application, common(known(), nodes())) of
+                {[], _Waiting} -> Holdup;
+                {Members, _Waiting} -> join(Members, Holdup)
+            end
+    end.
+
+%% This node has joined only other applications, so its own may be running elsewhere.
+ask_if_first(GoNodes, Joined) ->
+    case ask_go_nodes(GoNodes, await_first, []) of
+        no_forming_node -> Joined;
+        Response -> Response
+    end.
+
+%% Returns the standing of a node that would start a cluster with the nodes that are waiting.
+start({_State, Peers, Silent}, Waiting, Expect) when length(Waiting) >= Expect -> {connected, Peers, Silent};
+start({_State, _Peers, _Silent}, Waiting, _Expect) -> {too_few_nodes, Waiting};
+start(Holdup, _Waiting, _Expect) -> Holdup.
+
+%% This node has joined the members once it is connected to all nodes that they are.
+join(Members, Holdup) ->
+    Known = results(Members, gen_server, call, [global_name_server, get_known]),
+    Cluster = union([[Member | Nodes] || {Member, Nodes} <- Known]) -- [node()],
+    case {Cluster -- nodes(), Holdup} of
+        _ when Known =:= [] -> Holdup;
+        {[], _} -> {connected, Cluster, []};
+        {_Missing, {leave, _}} -> Holdup;
+        {Missing, _} -> {waiting_for, Missing}
+    end.
+
+%%% Go nodes
+
+%% Combines the responses of the Go nodes. One that hangs, or lacks evidence, doesn't hold this node
+%% up, but one that is connected to a node that it has to wait for does.
+ask_go_nodes(GoNodes, Function, Args) ->
+    Results = lists:zip(GoNodes, erpc:multicall(GoNodes, cluster_events, Function, Args, ?CALL_TIMEOUT)),
+    Responses = [Response || {_GoNode, {ok, {_, _, _} = Response}} <- Results],
+    Unsure = lists:flatmap(fun doubts/1, Results),
+    case [combine(State, Responses) || State <- [waiting, joined, first]] of
+        [{[], Holdups}, _, _] -> {waiting_for, Holdups};
+        [{_ToLeave, Holdups}, _, _] -> {leave, {waiting_for, Holdups}};
+        [none, {Peers, Silent}, _] -> {joined, Peers, Silent};
+        [none, none, {Peers, Silent}] -> {first, Peers, Silent};
+        [none, none, none] when Unsure =/= [] -> {waiting_for, lists:usort(Unsure)};
+        [none, none, none] -> no_forming_node
+    end.
+
+combine(State, Responses) ->
+    case lists:unzip([{Peers, Holdups} || {Given, Peers, Holdups} <- Responses, Given =:= State]) of
+        {[], []} -> none;
+        {AllPeers, AllHoldups} -> {union(AllPeers), union(AllHoldups)}
+    end.
+
+doubts({GoNode, {ok, {unknown, _Peers, []}}}) -> [GoNode];
+doubts({_GoNode, {ok, {unknown, _Peers, Holdups}}}) -> Holdups;
+doubts({GoNode, {error, {erpc, timeout}}}) -> [GoNode];
+doubts(_Result) -> [].
+
+%%% Peers
+
+%% Returns the nodes among this one and its peers on which the application is a member of the
+%% cluster, and those on which it is waiting. A node that is shutting down may still have the
+%% singleton, but can't pass on its state.
+stages(Application, Peers) ->
+    Stages = results([node() | Peers], persistent_term, get, [?STAGE(Application), none]),
+    Unrecorded = [Node || {Node, none} <- Stages],
+    All = Stages ++ stages_without_record(Application, Unrecorded),
+    Statuses = results([Node || {Node, joined} <- All], init, get_status, []),
+    {[Node || {Node, {Status, _}} <- Statuses, Status =/= stopping],
+     lists:sort([Node || {Node, waiting} <- All])}.
+
+%% In a first rollout, the members run the application without this call. It makes a node a member
+%% as soon as it has finished starting, unless that node is waiting.
+stages_without_record(undefined, _Nodes) ->
+    [];
+stages_without_record({ok, Name}, Nodes) ->
+    Applications = results(Nodes, application, which_applications, []),
+    Running = [Node || {Node, List} <- Applications, lists:keymember(Name, 1, List)],
+    results(Running, persistent_term, get, [?NODE_STAGE, joined]).
+
+%% Unlike nodes(), this omits Go nodes, other global groups, and nodes without global. Some of those
+%% hang up on an erpc request.
+known() -> gen_server:call(global_name_server, get_known, infinity).
+
+%% Returns {Node, Result} for each node on which the call succeeds.
+results(Nodes, Module, Function, Args) ->
+    Results = erpc:multicall(Nodes, Module, Function, Args, ?CALL_TIMEOUT),
+    [{Node, Result} || {Node, {ok, Result}} <- lists:zip(Nodes, Results)].
+
+common(List, Other) -> List -- (List -- Other).
+
+union(Lists) -> lists:usort(lists:append(Lists)).
