@@ -328,7 +328,7 @@ func TestMergeCombinesProblemsOfManyNodes(t *testing.T) {
 
 // TestNamesOfProblemKindsDoNotChange lists the problem kinds that users' alerts and hooks may depend on.
 func TestNamesOfProblemKindsDoNotChange(t *testing.T) {
-	require.ElementsMatch(t, strings.Fields(`split stranger majority masters silent alarm report missing memory atoms processes
+	require.ElementsMatch(t, strings.Fields(`split stranger separate majority masters silent alarm report missing memory atoms processes
 		ports files stopped mailbox queue service link gap overload tables versions clock net_ticktime
 		prevent_overlapping_partitions certificate discovery no_strategy disk growth restarts waiting errors crashes unchecked
 		min_members`), Kinds())

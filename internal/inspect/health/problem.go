@@ -23,6 +23,7 @@ func badIf(isBad bool) string {
 const (
 	KindSplit       = "split"       // the data of Mnesia or RabbitMQ has diverged
 	KindStranger    = "stranger"    // a node is missing from a database cluster that expects it
+	KindSeparate    = "separate"    // connected nodes have separate Mnesia databases with a table of the same name
 	KindMajority    = "majority"    // RabbitMQ or a Ra cluster has lost its majority
 	KindMasters     = "masters"     // a node still has Mnesia master nodes set
 	KindSilent      = "silent"      // a node isn't responding
