@@ -8,21 +8,22 @@ import (
 
 	"gonode/integration/beam"
 	"gonode/integration/harness"
+	"gonode/internal/cluster/ask"
 	"gonode/internal/cluster/form"
 	"gonode/node"
 )
 
 // newAsker starts a hidden Go node called go, which runs only the requests of the test.
-func newAsker(c *harness.Cluster) form.Asker {
+func newAsker(c *harness.Cluster) ask.Asker {
 	g := c.GoNode("go", func(cfg *node.Config) { cfg.Hidden = true })
-	return form.Asker{RPC: g.RPC, Self: g.Name()}
+	return ask.Asker{RPC: g.RPC, Self: g.Name()}
 }
 
 // askToConnect makes a new Go node send a form.Connect request, and returns a channel for the form.Answer.
 func askToConnect(t *testing.T, c *harness.Cluster, from *beam.Node, to ...string) <-chan any {
 	t.Helper()
 	asker := newAsker(c)
-	request := form.Request{Kind: form.Connect, From: from.Name(), To: named(to...)}
+	request := &form.Connect{From: from.Name(), To: named(to...)}
 	answers := make(chan any, 1)
 	go func() { // exits when the request has finished
 		answer, err := asker.Ask(t.Context(), request)

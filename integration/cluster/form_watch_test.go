@@ -13,7 +13,7 @@ import (
 func TestFormWatcherExitsOnTimeoutOrDisconnect(t *testing.T) {
 	needs.Long(t)
 	program := harness.ReadFile(t, "internal/otp/evaluate/kernel.erl") + harness.ReadFile(t, "internal/otp/evaluate/await.erl") +
-		harness.ReadFile(t, "internal/cluster/form/identity.erl") + harness.ReadFile(t, "internal/cluster/form/watch.erl")
+		harness.ReadFile(t, "internal/cluster/ask/identity.erl") + harness.ReadFile(t, "internal/cluster/ask/watch.erl")
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		a := c.Beam("a")
 		c.Beam("b")

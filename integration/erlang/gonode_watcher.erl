@@ -1,4 +1,4 @@
-%% Runs internal/cluster/form/watch.erl while a hidden node keeps connecting, as health checks do.
+%% Runs internal/cluster/ask/watch.erl while a hidden node keeps connecting, as health checks do.
 -module(gonode_watcher).
 -export([exit_reason/3]).
 

@@ -36,29 +36,30 @@ func TestOnlyHostTimeoutLetsNodeReplaceItsPredecessor(t *testing.T) {
 				w.start("b@h")
 				time.Sleep(10 * time.Second)
 				require.Equal(t, "a@h b@h", w.members())
-				require.Equal(t, c.replaces, nodes.visited.Load())
+				require.Equal(t, c.replaces, nodes.replaced.Load())
 			})
 		})
 	}
 }
 
 // movingPair simulates the connected nodes a@h and b@h. Once b@h has moved, only a@h reports the connection.
-type movingPair struct{ moved, visited atomic.Bool }
+type movingPair struct{ moved, replaced atomic.Bool }
 
 // Ask implements Config.Ask.
 func (p *movingPair) Ask(ctx context.Context, q form.Request) (form.Answer, error) {
 	<-time.After(time.Millisecond)
-	switch q.Kind {
-	case form.Watch:
+	switch q := q.(type) {
+	case *form.Watch:
 		if view := p.view(q.From); view.Version != q.Version {
 			return form.Answer{View: view}, nil
 		}
 		<-ctx.Done()
 		return form.Answer{}, ctx.Err()
-	case form.Visit:
-		p.visited.Store(true)
+	case *form.Replace:
+		p.replaced.Store(true)
 	}
-	return form.Answer{Reached: q.To}, nil
+	_, to := nodesOf(q)
+	return form.Answer{Reached: to}, nil
 }
 
 func (p *movingPair) view(name string) form.View {

@@ -30,16 +30,21 @@ func TestRulesForgetNodesThatAreGone(t *testing.T) {
 
 // Two requests can be about the same pair. Once the first has returned, the nodes may be removed before the second does.
 func TestRulesAcceptResultForRemovedNodes(t *testing.T) {
-	for _, kind := range []Kind{Probe, Connect} {
+	for _, ask := range []func(rules *Rules, orders *Orders, a, b *node){
+		func(rules *Rules, orders *Orders, a, b *node) { rules.probe(orders, &Probe{Patient: true}, a, b) },
+		func(rules *Rules, orders *Orders, a, b *node) {
+			rules.ask(orders, &Connect{From: a.Name, To: occupy(a, b)})
+		},
+	} {
 		now := time.Now()
 		rules := New(func() float64 { return 0 })
 		orders := Orders{now: now}
 		a, b := rules.get("a"), rules.get("b")
-		rules.ask(&orders, Request{Kind: Identify, groups: &groupPair{}}, a, b)
-		rules.ask(&orders, Request{Kind: kind, Patient: true}, a, b)
+		rules.ask(&orders, &Identify{From: "a", To: "b", conflict: &nameConflict{}})
+		ask(rules, &orders, a, b)
 		rules.Update(nil, now)
 		for _, q := range orders.Requests {
-			rules.Done(q, Answer{Reached: q.To}, nil, now)
+			rules.Done(q, Answer{Reached: []string{"b"}}, nil, now)
 			rules.Tick(now)
 			require.Empty(t, rules.nodes)
 		}

@@ -42,4 +42,4 @@ func longestRoundTrip(from *node, to []*node) time.Duration {
 }
 
 // travelTime returns how much of a probe's duration the distance can explain.
-func (q Request) travelTime() time.Duration { return perBatch(connectionTrips*q.distance, len(q.To)) }
+func (q *Probe) travelTime() time.Duration { return perBatch(connectionTrips*q.distance, len(q.To)) }

@@ -201,13 +201,20 @@ func (rules *Rules) planMissingPairs(g *group, n *node, plan plan, orders *Order
 	}
 	if len(unknown) > 0 {
 		result = max(result, pending)
-		rules.ask(orders, Request{Kind: Probe, targets: rules.targetsFor(g.members, unknown...)}, n, unknown...)
+		rules.probe(orders, &Probe{relays: rules.relaysFor(g.members, unknown...)}, n, unknown...)
 	}
 	return result
 }
 
 func latest(a, b time.Time) time.Time {
 	if a.After(b) {
+		return a
+	}
+	return b
+}
+
+func earliest(a, b time.Time) time.Time {
+	if a.Before(b) {
 		return a
 	}
 	return b

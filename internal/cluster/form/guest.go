@@ -36,16 +36,16 @@ func helpersFor(smaller, larger *group) helpers {
 	return helpers{forGuests: members, forTargets: members}
 }
 
-// targetsFor returns Request.targets for a probe. Each node without a view gets one of the members as its relay. That is a random
-// one, because a member may be dead.
-func (rules *Rules) targetsFor(members bitset.Set, to ...*node) map[string]target {
-	targets := make(map[string]target)
+// relaysFor returns Probe.relays. Each node without a view gets one of the members as its relay. That is a random one, because a
+// member may be dead.
+func (rules *Rules) relaysFor(members bitset.Set, to ...*node) map[string]string {
+	relays := make(map[string]string)
 	for _, n := range to {
 		if !n.hasView && n.seenBy.Overlaps(members) {
-			targets[n.Name] = target{relay: rules.pick(n.seenBy.And(members)).Name}
+			relays[n.Name] = rules.pick(n.seenBy.And(members)).Name
 		}
 	}
-	return targets
+	return relays
 }
 
 // dialGoNodes connects the members of groups that are being joined to each other's visible Go nodes. global leaves it to such a
@@ -67,7 +67,7 @@ func (rules *Rules) dialGoNodes(groups []*group, orders *Orders) {
 func (rules *Rules) dialMissing(from *node, goNodes bitset.Set, orders *Orders) {
 	for id := range goNodes.Without(from.sees).All() {
 		if to := rules.ids[id]; !to.Excluded && !to.hasView { // a node with a view is an Erlang node that is still synchronizing
-			rules.ask(orders, Request{Kind: Dial}, from, to)
+			rules.ask(orders, &Dial{From: from.Name, To: to.Name})
 		}
 	}
 }

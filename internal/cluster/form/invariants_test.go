@@ -2,48 +2,67 @@ package form
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 
 	"gonode/internal/util/bitset"
 )
 
-// requested identifies the requests of one kind that a Go node has sent about two nodes.
+// requested identifies the requests of one type that a Go node has sent about two nodes.
 type requested struct {
 	rules    *Rules
-	kind     Kind
+	kind     reflect.Type
 	from, to string
 }
 
-// count adds to the number of requests in progress for each pair in q.
+// count adds to the number of requests in progress for each pair that q occupies.
 func (w *world) count(rules *Rules, q Request, change int) {
-	for _, to := range q.To {
-		w.inProgress[requested{rules, q.Kind, q.From, to}] += change
+	add := func(from string, to ...string) {
+		for _, name := range to {
+			w.inProgress[requested{rules, reflect.TypeOf(q), from, name}] += change
+		}
+	}
+	switch q := q.(type) {
+	case *Probe:
+		add(q.From, q.To...)
+	case *Connect:
+		add(q.From, q.To...)
+	case *Identify:
+		add(q.From, q.To)
+	case *Replace:
+		add(q.From, q.To)
 	}
 }
 
-// checkVisits panics if the requests of a tick give global the chance to use a hidden connection between lenient nodes. No
-// Visit may be in progress between groups that are being joined.
-func (w *world) checkVisits(rules *Rules, requests []Request) {
-	if !slices.ContainsFunc(requests, func(q Request) bool { return q.Kind == Connect }) {
+// checkReplacements panics if the requests of a tick give global the chance to use a hidden connection between lenient nodes. No
+// Replace may be in progress between groups that are being joined.
+func (w *world) checkReplacements(rules *Rules, requests []Request) {
+	if !slices.ContainsFunc(requests, func(q Request) bool { _, ok := q.(*Connect); return ok }) {
 		return
 	}
 	for _, g := range rules.groups() { // these include the new connections, whereas groupID doesn't
 		for i := range g.members.All() {
 			for j := range g.members.All() {
 				a, b := rules.ids[i], rules.ids[j]
-				isLeftOut := a.groupID < b.groupID && !a.joining.Has(j) // connect.erl itself waits for the visits of its pairs
-				if !g.strict && isLeftOut && w.isRequested(rules, a, b, Visit) {
-					panic(fmt.Sprintf("at %v: the groups of %s and %s are joined during a visit", w.now, a.Name, b.Name))
+				isLeftOut := a.groupID < b.groupID && !a.joining.Has(j) // connect.erl itself waits for the hidden connections of its pairs
+				if !g.strict && isLeftOut && w.isRequested[*Replace](rules, a, b) {
+					panic(fmt.Sprintf("at %v: the groups of %s and %s are joined during a Replace", w.now, a.Name, b.Name))
 				}
 			}
 		}
 	}
 }
 
-func (w *world) isRequested(rules *Rules, a, b *node, kinds ...Kind) bool {
-	return slices.ContainsFunc(kinds, func(kind Kind) bool {
-		return w.inProgress[requested{rules, kind, a.Name, b.Name}]+w.inProgress[requested{rules, kind, b.Name, a.Name}] > 0
-	})
+// isRequested reports whether a request of type Q is in progress for two nodes.
+func (w *world) isRequested[Q Request](rules *Rules, a, b *node) bool {
+	kind := reflect.TypeFor[Q]()
+	return w.inProgress[requested{rules, kind, a.Name, b.Name}]+w.inProgress[requested{rules, kind, b.Name, a.Name}] > 0
+}
+
+// isOccupied reports whether any request occupies two nodes.
+func (w *world) isOccupied(rules *Rules, a, b *node) bool {
+	return w.isRequested[*Probe](rules, a, b) || w.isRequested[*Connect](rules, a, b) ||
+		w.isRequested[*Identify](rules, a, b) || w.isRequested[*Replace](rules, a, b)
 }
 
 // checkInvariants panics unless the statements at peerSets hold. In a large cluster, each tick checks another node, because all
@@ -51,7 +70,7 @@ func (w *world) isRequested(rules *Rules, a, b *node, kinds ...Kind) bool {
 func (w *world) checkInvariants(rules *Rules) {
 	nodes := rules.ids
 	if len(nodes) > 12 {
-		i := w.seq % len(nodes)
+		i := w.ticks % len(nodes)
 		nodes = nodes[i : i+1]
 	}
 	for _, n := range nodes {
@@ -90,9 +109,9 @@ func (w *world) brokenInvariant(rules *Rules, a *node) string {
 			return "no round has the result for " + b.Name
 		case a.failed.Has(id) != (rules.failed[pairOf(a, b)] != nil):
 			return "failed and Rules.failed differ for " + b.Name
-		case a.busy.Has(id) && !w.isRequested(rules, a, b, Probe, Connect, Identify, Visit):
+		case a.busy.Has(id) && !w.isOccupied(rules, a, b):
 			return "no request keeps it busy with " + b.Name
-		case a.joining.Has(id) && !w.isRequested(rules, a, b, Connect) && !inLinks.Has(id):
+		case a.joining.Has(id) && !w.isRequested[*Connect](rules, a, b) && !inLinks.Has(id):
 			return "nothing will end its join with " + b.Name
 		}
 	}

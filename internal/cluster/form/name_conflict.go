@@ -138,12 +138,14 @@ func (rules *Rules) identify(relation *groupPair, g *group, s *identity, orders 
 	if stalePeers := n.stalePeers().And(g.members); !stalePeers.Empty() {
 		s.asked = rules.first(stalePeers)
 		for id := range stalePeers.All() {
-			rules.ask(orders, Request{Kind: Identify, groups: relation, orReach: true}, rules.ids[id], n)
+			occupy(rules.ids[id], n)
+			rules.ask(orders, &Identify{From: rules.ids[id].Name, To: n.Name, conflict: &relation.conflict, orCheckPort: true})
 		}
 		return
 	}
 	s.asked = rules.first(g.members.And(n.seenBy))
-	rules.ask(orders, Request{Kind: Identify, groups: relation}, s.asked, n)
+	occupy(s.asked, n)
+	rules.ask(orders, &Identify{From: s.asked.Name, To: n.Name, conflict: &relation.conflict})
 }
 
 // resolveNameConflict compares the identities that the two groups have reported.
@@ -172,10 +174,11 @@ func (rules *Rules) resolveNameConflict(relation *groupPair, smaller, larger *gr
 		n.view.Version = 0
 		n.watching = false
 	case !stalePeers.Empty() && stalePeers.Without(conflict.moved).Empty():
-		// Nobody reaches the earlier node, and no member would dial its address again. A visit by the new node replaces the
+		// Nobody reaches the earlier node, and no member would dial its address again. The new node replaces the
 		// stale connections all at once. If they timed out one by one, a member could reconnect too early, which blocks global.
 		for id := range stalePeers.All() {
-			rules.ask(orders, Request{Kind: Visit}, n, rules.ids[id])
+			occupy(n, rules.ids[id])
+			rules.ask(orders, &Replace{From: n.Name, To: rules.ids[id].Name})
 		}
 	default:
 		// One group is still connected to an earlier node with n's name, whose machine failed. When that connection times

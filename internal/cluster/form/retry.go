@@ -27,16 +27,23 @@ func (rules *Rules) wait(schedule retry, now time.Time) time.Duration {
 	return max(wait, time.Duration(rules.splits+len(rules.failed))*waitPerPair)
 }
 
-// try sends a port check or a probe for one pair, and schedules the next attempt in case it fails.
-func (rules *Rules) try(schedule *retry, q Request, from, to *node, orders *Orders) {
+// A retrier handles the results of the attempts that follow its retry schedule. It is a *direction or a *groupPair.
+type retrier interface {
+	portChecked(rules *Rules, q *PortCheck, a Answer, err error, now time.Time)
+	probed(rules *Rules, q *Probe, a Answer, err error, now time.Time)
+}
+
+// try sends a probe for one pair, or a port check in its place until one has succeeded. It schedules the next attempt in case
+// this one fails.
+func (rules *Rules) try(schedule *retry, q *Probe, from, to *node, orders *Orders) {
 	schedule.next = orders.now.Add(rules.wait(*schedule, orders.now))
 	orders.wakeAt(schedule.next)
-	q.Kind = Reach
-	if schedule.responded {
-		q.Kind = Probe
+	if !schedule.responded {
+		rules.ask(orders, &PortCheck{From: from.Name, To: to.Name, relay: q.relay, retrier: q.retrier})
+		return
 	}
 	q.Patient = true
-	rules.ask(orders, q, from, to)
+	rules.probe(orders, q, from, to)
 }
 
 // retry makes the attempts of a failed pair that are due. Each node checks the other's port until that responds, and then
@@ -46,7 +53,7 @@ func (rules *Rules) retry(f *failedPair, via helpers, orders *Orders) {
 		if d.from.isSilent {
 			continue
 		}
-		q := Request{direction: d, relay: rules.relayTo(d.from, via.forGuests), isPaced: f.isConfirmed() && !f.awaitsProbe}
+		q := &Probe{retrier: d, relay: rules.relayTo(d.from, via.forGuests), isPaced: f.isConfirmed() && !f.awaitsProbe}
 		if !d.from.isMember() && q.relay == "" {
 			d.giveUp()
 			continue
@@ -54,7 +61,7 @@ func (rules *Rules) retry(f *failedPair, via helpers, orders *Orders) {
 		if !orders.due(d.next) || d.responded && !rules.mayProbe(f, q, orders) {
 			continue
 		}
-		q.targets = rules.targetsFor(via.forTargets, d.to)
+		q.relays = rules.relaysFor(via.forTargets, d.to)
 		rules.try(&d.retry, q, d.from, d.to, orders)
 		if f.isConfirmed() && !f.hasResponded() {
 			f.passTurn(d)
@@ -64,34 +71,19 @@ func (rules *Rules) retry(f *failedPair, via helpers, orders *Orders) {
 
 // mayProbe reports whether there is room for a probe of a failed pair. Its nodes take turns. If they are only overloaded, probes
 // in both directions at once would keep them that way.
-func (rules *Rules) mayProbe(f *failedPair, q Request, orders *Orders) bool {
+func (rules *Rules) mayProbe(f *failedPair, q *Probe, orders *Orders) bool {
 	if f.a.busy.Has(f.b.id) {
 		return false
 	}
 	return q.isPaced || rules.window.admits(orders, 1)
 }
 
-// retried handles the result of an attempt for a failed pair. Once the other direction has succeeded, a failure has no effect,
-// because its failedPair is no longer in use.
-func (rules *Rules) retried(q Request, a Answer, err error, now time.Time) {
-	d := q.direction
-	if q.Kind == Probe {
-		d.pair.awaitsProbe = false
-		d.next = now.Add(rules.wait(d.retry, now)) // even after a slow attempt, the other direction gets its turn
-	}
-	if !q.tellsAboutPair(err) {
-		return
-	}
-	if q.Kind == Probe {
-		d.isUnproven = slices.Contains(a.unproven, d.to.Name)
-	}
+// portChecked implements retrier.
+func (d *direction) portChecked(_ *Rules, q *PortCheck, a Answer, err error, now time.Time) {
 	switch {
-	case len(a.Reached) == 0 && rules.window.mayExplain(q, now): // the pair is probed again before it counts as blocked
+	case !tellsAboutPair(q.relay, err):
 	case len(a.Reached) == 0:
-		d.hasTried = d.hasTried || err == nil
-		d.fail(failure{to: d.to, reason: failureReason(d.from, d.to, a.Reason), cause: a.cause})
-	case q.Kind == Probe:
-		rules.handleProbeResult(q, rules.nodes[q.To[0]], a, now)
+		d.recordFailure(a, err)
 	case !d.responded: // the network may have recovered, so the pair is probed immediately
 		d.pair.awaitsProbe = true
 		d.responded = true
@@ -99,6 +91,30 @@ func (rules *Rules) retried(q Request, a Answer, err error, now time.Time) {
 	}
 }
 
+// probed implements retrier.
+func (d *direction) probed(rules *Rules, q *Probe, a Answer, err error, now time.Time) {
+	d.pair.awaitsProbe = false
+	d.next = now.Add(rules.wait(d.retry, now)) // even after a slow attempt, the other direction gets its turn
+	if !tellsAboutPair(q.relay, err) {
+		return
+	}
+	d.isUnproven = slices.Contains(a.unproven, d.to.Name)
+	switch {
+	case len(a.Reached) > 0:
+		rules.handleProbeResult(q, rules.nodes[d.to.Name], a, now)
+	case rules.window.mayExplain(q, now): // the pair is probed again before it counts as blocked
+	default:
+		d.recordFailure(a, err)
+	}
+}
+
+// recordFailure records an attempt that has failed. Once the other direction has succeeded, that has no effect, because the
+// failedPair is no longer in use.
+func (d *direction) recordFailure(a Answer, err error) {
+	d.hasTried = d.hasTried || err == nil
+	d.fail(failure{to: d.to, reason: failureReason(d.from, d.to, a.Reason), cause: a.cause})
+}
+
 // tellsAboutPair reports whether a request that has returned err, which may be nil, counts as an attempt. If a member can't run a
-// request, that says nothing about its pairs. But nothing else would ever tell that a guest can't.
-func (q Request) tellsAboutPair(err error) bool { return err == nil || q.relay != "" }
+// request, that says nothing about its pairs. But nothing else would ever tell that a node behind a relay can't.
+func tellsAboutPair(relay string, err error) bool { return err == nil || relay != "" }

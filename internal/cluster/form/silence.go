@@ -14,8 +14,8 @@ import (
 // to either. That holds for any node, whether or not it is listed. A silent node has no view, so it isn't a member, and joins
 // leave it out. If it returns, global connects it to the new nodes.
 
-// maxWitnesses is how many members a Ping asks. One isn't enough, because it may be silent too, or about to stop.
-const maxWitnesses = 3
+// maxAsked is how many members a Ping asks. One isn't enough, because it may be silent too, or about to stop.
+const maxAsked = 3
 
 // silence is what the Pings of a node have shown.
 type silence struct {
@@ -27,7 +27,7 @@ type silence struct {
 	nextPing    time.Time
 }
 
-// portState tells how the port of a silent node responds to the witnesses.
+// portState tells how the port of a silent node responds to its peers.
 type portState int
 
 const (
@@ -69,9 +69,9 @@ func (rules *Rules) isSuspect(n *node, members bitset.Set, orders *Orders) bool 
 	return false
 }
 
-// ping requests a Ping of n. Its witnesses are random ones among the given peers, preferably those without a failed pair.
+// ping requests a Ping of n. It asks random ones among the given peers, preferably those without a failed pair.
 func (rules *Rules) ping(n *node, peers bitset.Set, orders *Orders) {
-	q := Request{Kind: Ping, To: []string{n.Name}, session: n.Up}
+	q := &Ping{To: n.Name, session: n.Up}
 	var unsuspected bitset.Set
 	for id := range peers.All() {
 		if rules.ids[id].failed.Empty() {
@@ -79,21 +79,20 @@ func (rules *Rules) ping(n *node, peers bitset.Set, orders *Orders) {
 		}
 	}
 	for _, candidates := range []bitset.Set{unsuspected, peers.Without(unsuspected)} {
-		for len(q.witnesses) < maxWitnesses && !candidates.Empty() {
-			witness := rules.pick(candidates)
-			candidates = candidates.Without(bitset.Of(witness.id))
-			q.witnesses = append(q.witnesses, witness.Name)
+		for len(q.members) < maxAsked && !candidates.Empty() {
+			member := rules.pick(candidates)
+			candidates = candidates.Without(bitset.Of(member.id))
+			q.members = append(q.members, member.Name)
 		}
 	}
 	n.isPinging = true
 	n.hasTimedOut = false
-	rules.requests++
-	orders.Requests = append(orders.Requests, q)
+	rules.ask(orders, q)
 }
 
 // pinged handles the result of a Ping.
-func (rules *Rules) pinged(q Request, a Answer, err error, now time.Time) {
-	n := rules.nodes[q.To[0]]
+func (rules *Rules) pinged(q *Ping, a Answer, err error, now time.Time) {
+	n := rules.nodes[q.To]
 	if n == nil || !n.isPinging || !n.Up.Equal(q.session) {
 		return
 	}
@@ -160,7 +159,7 @@ func (rules *Rules) dialReturningNodes(groups []*group, orders *Orders) {
 			}
 			n.isDialDue = false
 			for member := range g.members.Without(n.seenBy).All() {
-				rules.ask(orders, Request{Kind: Dial}, rules.ids[member], n)
+				rules.ask(orders, &Dial{From: rules.ids[member].Name, To: n.Name})
 			}
 		}
 	}
@@ -189,7 +188,7 @@ func (rules *Rules) seemsBlocked(member, silent *node) bool {
 	if f != nil && f.bothHaveTried() {
 		return true
 	}
-	// A port that responds to the witnesses has to respond to this member too.
+	// A port that responds to its peers has to respond to this member too.
 	return silent.port != portClosed && (f == nil || !f.startingAt(member).responded)
 }
 

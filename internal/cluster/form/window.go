@@ -29,7 +29,7 @@ func (w *window) admits(orders *Orders, pairs int) bool {
 
 // finish records that a probe has returned. delay is the time by which it has exceeded its expected time. A slow probe halves
 // the window, and a quick one widens it if more than half of it is in use.
-func (w *window) finish(probe Request, answer Answer, delay time.Duration, now time.Time) {
+func (w *window) finish(probe *Probe, answer Answer, delay time.Duration, now time.Time) {
 	switch {
 	case delay > slowProbe:
 		w.size = max(w.size/2, minPairs)
@@ -43,12 +43,12 @@ func (w *window) finish(probe Request, answer Answer, delay time.Duration, now t
 }
 
 // mayExplain reports whether a probe may have failed only because the nodes were overloaded.
-func (w *window) mayExplain(probe Request, now time.Time) bool {
-	return probe.Kind == Probe && w.overloadedAt.After(probe.at) && now.Sub(probe.at) > probeTime
+func (w *window) mayExplain(probe *Probe, now time.Time) bool {
+	return w.overloadedAt.After(probe.at) && now.Sub(probe.at) > probeTime
 }
 
 // growth returns the number of pairs that a quick probe adds to the window.
-func growth(probe Request) int {
+func growth(probe *Probe) int {
 	pairs := len(probe.To)
 	if probe.distance == 0 {
 		return pairs

@@ -20,6 +20,9 @@ type world struct {
 	queue  queue
 	seq    int
 
+	needsTick bool // an event has changed something since the last tick
+	ticks     int
+
 	nodes    map[string]*beam
 	cut      map[[2]string]bool // whether the first node is blocked from dialing the second
 	cutAt    map[[2]string]time.Time
@@ -91,10 +94,10 @@ type beam struct {
 }
 
 type watch struct {
-	rules *Rules
-	node  *beam
-	end   time.Time // when it times out; see watchTime
-	Request
+	node    *beam
+	version int64
+	end     time.Time // when it times out; see watchTime
+	done    func(View, error)
 }
 
 // event is a scheduled action. Events with the same time run in the order in which they were added.
@@ -129,6 +132,14 @@ func newWorld() *world {
 }
 
 func (w *world) after(d time.Duration, do func()) {
+	w.quietly(d, func() {
+		w.needsTick = true
+		do()
+	})
+}
+
+// quietly is like after, for an event that neither the rules nor a Watch can notice. Most are, and a tick for each would be slow.
+func (w *world) quietly(d time.Duration, do func()) {
 	w.seq++
 	heap.Push(&w.queue, event{w.now.Add(d), w.seq, do})
 }
@@ -143,28 +154,32 @@ func (w *world) runUntil(end time.Time) {
 		for len(w.queue) > 0 && w.queue[0].at.Equal(w.now) {
 			heap.Pop(&w.queue).(event).do()
 		}
-		w.tick()
+		if w.needsTick {
+			w.tick()
+		}
 	}
 	w.now = end
 }
 
 // tick runs the rules of every Go node.
 func (w *world) tick() {
+	w.needsTick = false
+	w.ticks++
 	for _, r := range w.rules {
 		r.Update(w.members(), w.now)
 		orders := r.Tick(w.now)
 		for _, q := range orders.Requests {
-			if q.Kind == Probe {
+			switch q := q.(type) {
+			case *Probe:
 				w.probed += len(q.To)
-			}
-			if q.Kind == Connect {
+			case *Connect:
 				w.noteProbeAge(q)
 			}
 			w.execute(r, q)
 		}
 		w.mostProbed = max(w.mostProbed, r.window.inFlight)
 		w.checkInvariants(r)
-		w.checkVisits(r, orders.Requests)
+		w.checkReplacements(r, orders.Requests)
 		if !orders.Wake.IsZero() {
 			w.after(max(orders.Wake.Sub(w.now), time.Millisecond), func() {})
 		}
@@ -176,7 +191,7 @@ func (w *world) tick() {
 }
 
 // noteProbeAge updates w.oldestProbe for a Connect request.
-func (w *world) noteProbeAge(q Request) {
+func (w *world) noteProbeAge(q *Connect) {
 	for _, to := range q.To {
 		if at, ok := w.probedAt[[2]string{q.From, to}]; ok {
 			w.oldestProbe = max(w.oldestProbe, w.now.Sub(at))
@@ -222,7 +237,8 @@ func (w *world) answer(rules *Rules, q Request, a Answer) {
 
 func (w *world) done(rules *Rules, q Request, a Answer, err error) {
 	w.count(rules, q, -1)
-	if q.Kind == Probe {
+	w.needsTick = true
+	if q, ok := q.(*Probe); ok && err == nil {
 		for _, to := range a.Reached {
 			w.probedAt[[2]string{q.From, to}] = q.at
 		}
@@ -240,6 +256,12 @@ func (w *world) canConnect(a, b *beam) (bool, time.Duration) {
 
 // canDial is like canConnect, but ignores an existing connection.
 func (w *world) canDial(a, b *beam) (bool, time.Duration) {
+	isOpen, took := w.canBegin(a, b)
+	return isOpen && a.cookie == b.cookie, took
+}
+
+// canBegin reports whether a handshake gets as far as b's challenge, and how long the whole attempt takes.
+func (w *world) canBegin(a, b *beam) (bool, time.Duration) {
 	switch {
 	case !b.running, b.inbound == "refuse":
 		return false, time.Millisecond + epmdTrips*w.roundTrip(a.name, b.name)
@@ -248,7 +270,7 @@ func (w *world) canDial(a, b *beam) (bool, time.Duration) {
 	case w.denied[[2]string{a.name, b.name}] > 0:
 		return false, w.denied[[2]string{a.name, b.name}]
 	}
-	return a.cookie == b.cookie && Incompatible(a.release, b.release) == "", 5*time.Millisecond + w.handshakeTime(a, b)
+	return Incompatible(a.release, b.release) == "", 5*time.Millisecond + w.handshakeTime(a, b)
 }
 
 // answerWatches completes the Watch requests that have failed or timed out, or whose node has a new view.
@@ -256,21 +278,21 @@ func (w *world) answerWatches() {
 	w.watches = slices.DeleteFunc(w.watches, func(o watch) bool {
 		n := o.node
 		if !n.running || n.up.IsZero() {
-			w.after(0, func() { o.rules.Done(o.Request, Answer{}, fmt.Errorf("noconnection"), w.now) })
+			w.after(0, func() { o.done(View{}, fmt.Errorf("noconnection")) })
 			return true
 		}
 		if n.refuses {
-			w.after(0, func() { o.rules.Done(o.Request, Answer{}, fmt.Errorf("not allowed"), w.now) })
+			w.after(0, func() { o.done(View{}, fmt.Errorf("not allowed")) })
 			return true
 		}
 		if n.notErlang {
-			w.after(0, func() { o.rules.Done(o.Request, Answer{}, ErrNotErlang, w.now) })
+			w.after(0, func() { o.done(View{}, ErrNotErlang) })
 			return true
 		}
 		if n.silent {
 			return false
 		}
-		if n.version == o.Version && w.now.Before(o.end) {
+		if n.version == o.version && w.now.Before(o.end) {
 			return false
 		}
 		w.after(
@@ -279,7 +301,7 @@ func (w *world) answerWatches() {
 				v := n.view()
 				v.TickTime = w.tickTime
 				v.RoundTrip = w.roundTrip(goNodes, n.name)
-				w.answer(o.rules, o.Request, Answer{View: v})
+				o.done(v, nil)
 			},
 		)
 		return true

@@ -1,10 +1,10 @@
-%% Reports how this node would treat a connection from one peer. A probe can't show that, because
-%% it uses an alias, and ends before the cookies are compared.
+%% Reports how this node would treat a connection from one peer. Half a handshake can't show that,
+%% because it uses an alias, and ends before the cookies are compared.
 %%
 %% Input:   Peer - the node
 %% Input:   Alias - the name that its probe uses, as a binary
 %% Input:   Salt - random bytes for the digest of the cookie
-%% Result:  A form.policy.
+%% Result:  A form.Policy.
 %% Cost:    Two calls to net_kernel.
 
 {ok, Allowed} = net_kernel:allowed(),

@@ -11,7 +11,7 @@
 %% Input:   Alias - the name under which this node introduces itself
 %% Input:   Salt - random bytes for the digests of the cookies; see policy.erl
 %% Input:   Limit - the time for all handshakes together, in milliseconds
-%% Result:  A map from each node to a form.attempt.
+%% Result:  A map from each node to a form.Attempt.
 %% Cost:    Half a handshake for each node, up to 64 at a time. No node registers a connection.
 
 process_flag(trap_exit, true),

@@ -1,0 +1,92 @@
+package form
+
+import (
+	"time"
+
+	"gonode/internal/otp/evaluate"
+)
+
+// A Remote runs the steps of one [Request] on other nodes, and reports facts without judging them. Package ask implements it with
+// Erlang programs, and the tests with simulated nodes, so both run the same decisions.
+//
+// No method waits. Each calls its function later, at most once, and never at the same time as another one. A result is zero if
+// there is an error. Once the request has its answer, the remaining functions may be dropped.
+type Remote interface {
+	Now() time.Time
+	After(d time.Duration, do func())
+
+	// Watch returns the node's view as soon as its version differs from the given one, or one of its connections changes.
+	Watch(c Call, version int64, done func(View, error))
+	// Policy returns how the node would treat a connection from a peer.
+	Policy(c Call, peer string, done func(Policy, error))
+	// Handshake has the node make half a handshake with other nodes, under an alias. It returns an Attempt for each name in h.To.
+	Handshake(c Call, h Handshakes, done func(map[string]Attempt, error))
+	// CheckPort has the node find another node's port, and open a TCP connection to it.
+	CheckPort(c Call, to string, done func(evaluate.Failure, error))
+	// Connect connects the node to others under global's lock. It only waits for those in awaited, whose values are their relays.
+	Connect(c Call, to []string, awaited map[string]string, done func(Answer, error))
+	// ConnectHidden has the node open a hidden connection, and close it again. It returns whether the two could connect.
+	ConnectHidden(c Call, to string, done func(bool, error))
+	// Identify returns the View.ID of a peer over the node's existing connection, or zero if the peer doesn't respond.
+	Identify(c Call, peer string, done func(int64, error))
+	// Dial connects the node to another one, without a lock.
+	Dial(c Call, to string, done func(error))
+	// Echo makes the smallest possible call to the node.
+	Echo(c Call, done func(error))
+}
+
+// A Call tells where a step runs, and for how long.
+type Call struct {
+	Node     string
+	Relay    string        // a member that passes the call on to Node, and waits for RelayTime; empty for a direct call
+	Limit    time.Duration // the timeout that applies on Node
+	Deadline time.Time     // when the local node stops waiting, and the step fails
+}
+
+// newCall returns the Call for a request that begins now.
+func newCall(remote Remote, node, relay string, limit time.Duration) Call {
+	return Call{Node: node, Relay: relay, Limit: limit, Deadline: remote.Now().Add(limit + extraTime)}
+}
+
+// withLimit returns the Call for a further step on the same node, which shares the deadline.
+func (c Call) withLimit(limit time.Duration) Call {
+	c.Limit = max(0, limit)
+	return c
+}
+
+// Policy is how a node would treat a connection from one peer. Half a handshake can't show that.
+type Policy struct {
+	Cookie       string // a salted digest
+	Release      int
+	HasAllowList bool
+	IsAllowed    bool
+	IsDialing    bool // the node's own attempt is in progress, and a connection would share its result
+	HasSeenAlias bool
+}
+
+// Handshakes names the nodes for [Remote.Handshake].
+type Handshakes struct {
+	To      []string
+	Skipped []string // those among them with which no handshake may be begun
+}
+
+// Attempt is the result of half a handshake. Apart from Outcome, its fields are the dialing node's side of a [Policy].
+type Attempt struct {
+	Outcome   Outcome
+	Cookie    string
+	Release   int
+	IsAllowed bool
+	IsDialing bool
+}
+
+// Outcome is how half a handshake has ended.
+type Outcome string
+
+// The values of Outcome.
+const (
+	OutcomeResponded Outcome = "responded" // a node with the target's name has sent its challenge
+	OutcomeRefused   Outcome = "refused"   // a node has refused the alias
+	OutcomeFailed    Outcome = "failed"
+	OutcomeTimeout   Outcome = "timeout"
+	OutcomeSkipped   Outcome = "skipped" // no handshake was begun
+)
