@@ -58,7 +58,7 @@ func (p *movingPair) Ask(ctx context.Context, q form.Request) (form.Answer, erro
 	case *form.Replace:
 		p.replaced.Store(true)
 	}
-	_, to := nodesOf(q)
+	_, to := endsOf(q)
 	return form.Answer{Reached: to}, nil
 }
 
