@@ -191,13 +191,15 @@ func (w *Waiter) Sighted() []string {
 }
 
 // Objects reports whether this node keeps the other nodes of its group from being first, because its search has found a node or is
-// still to come. They may have no route to that node, but this one would follow them into a second cluster.
-func (w *Waiter) Objects(now time.Time) bool { return w.objects && now.Sub(w.judgedAt) < resultsLast }
+// still to come. They may have no route to that node, but this one would follow them into a second cluster. w may be nil.
+func (w *Waiter) Objects(now time.Time) bool {
+	return w != nil && w.objects && now.Sub(w.judgedAt) < resultsLast
+}
 
 // UnsureUntil returns until when the last verdict says that there may be a cluster which the local node can't see. It returns zero if
-// the node is first.
+// the node is first, or w is nil.
 func (w *Waiter) UnsureUntil() time.Time {
-	if w.isFirst || w.judgedAt.IsZero() {
+	if w == nil || w.isFirst || w.judgedAt.IsZero() {
 		return time.Time{}
 	}
 	return w.judgedAt.Add(resultsLast)

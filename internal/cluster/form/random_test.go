@@ -154,6 +154,8 @@ type scenario struct {
 	names  []string
 	done   []string
 
+	clusters int // how many nodes have booted without a member as their peer
+
 	minPause time.Duration // the shortest time between two faults
 }
 

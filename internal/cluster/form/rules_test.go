@@ -33,6 +33,8 @@ import (
 //	ignore NODE PEER               make a node stop responding to one peer
 //	twin NAME NODE...              start nodes that are connected to a duplicate of NAME, which the Go nodes don't see
 //	connect NODE NODE...           connect a node to others without involving the Go nodes
+//	link NODE NODE...              the same, but global does nothing about it
+//	blind NUMBER NODE...           set the nodes that one Go node can't connect to
 //	disconnect NODE NODE           close the connection between two nodes
 //	leave NODE                     close all connections of a node, as global:disconnect/0 does
 //	gone, listed NODE...           remove nodes from the Go nodes' member list, or add them again
@@ -138,7 +140,21 @@ func (w *world) run(command string, args []string) (string, error) {
 		return strings.Join(all, "; "), nil
 	case "await":
 		standing := w.await(w.nodes[args[0]])
-		return strings.Join(append([]string{string(standing.State)}, standing.Holdups...), " "), nil
+		text := strings.Join(append([]string{string(standing.State)}, standing.Holdups...), " ")
+		if standing.State == StateWaiting && len(standing.Peers) > 0 {
+			_, err := w.run("leave", args)
+			return text + " and leaves", err
+		}
+		return text, nil
+	case "link":
+		for _, name := range args[1:] {
+			w.link(w.nodes[args[0]], w.nodes[name])
+		}
+		return "", nil
+	case "blind":
+		i, err := strconv.Atoi(args[0])
+		w.unreachable[w.rules[i]] = args[1:]
+		return "", err
 	case "reset":
 		w.asked = w.requests()
 		w.probed = 0
@@ -252,10 +268,7 @@ func (w *world) await(n *beam) Standing {
 	w.rules[0].Update(w.members(), w.now)
 	standing := w.rules[0].Await(n.name, n.hasJoined)
 	if standing.State == StateFirst || standing.State == StateJoined {
-		n.hasJoined = true
-		for _, rules := range w.rules {
-			rules.Await(n.name, true)
-		}
+		w.goOn(n)
 	}
 	return standing
 }

@@ -31,6 +31,8 @@ type world struct {
 	excluded map[string]bool
 	watches  []watch
 
+	unreachable map[*Rules][]string // the nodes that a Go node can't connect to
+
 	// overlapped is when a node last connected to a foreign node whose peers aren't connected to each other. The rules don't see
 	// a foreign node's connections, so they can't foresee what global does then.
 	overlapped time.Time
@@ -128,6 +130,7 @@ func newWorld() *world {
 		tickTime: 8 * time.Second, tickSpread: 2 * time.Second,
 	}
 	w.rules = []*Rules{New(w.random.Float64)}
+	w.unreachable = map[*Rules][]string{}
 	return w
 }
 
@@ -166,7 +169,7 @@ func (w *world) tick() {
 	w.needsTick = false
 	w.ticks++
 	for _, r := range w.rules {
-		r.Update(w.members(), w.now)
+		r.Update(w.membersFor(r), w.now)
 		orders := r.Tick(w.now)
 		for _, q := range orders.Requests {
 			switch q := q.(type) {

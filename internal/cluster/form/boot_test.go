@@ -1,0 +1,148 @@
+package form
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gonode/internal/cluster/await"
+)
+
+// New nodes boot beside up to three members. One new node may be blocked from another node, one of two Go nodes may reach no member,
+// and the other may start late. At most one cluster starts, and only the blocked pair can keep a node from booting.
+func TestNodesBootIntoOneCluster(t *testing.T) {
+	forEachSeed(t, func(t *testing.T, s *scenario) {
+		members := expand([]string{fmt.Sprint("shop@m1..shop@m", pick(s, 0, 0, 1, 2, 3))})
+		booting := expand([]string{fmt.Sprint("shop@n1..shop@n", 2+s.choose.IntN(4))})
+		s.do("gonodes", "2")
+		s.boot(members, 0)
+		s.wait(10 * time.Second)
+		require.Empty(t, s.stillWaiting(members), s.history())
+
+		all := slices.Concat(members, booting)
+		odd := pick(s, booting...)
+		other := pick(s, all...)
+		if len(members) > 0 && s.choose.IntN(2) == 0 {
+			s.do("blind", append([]string{"1"}, members...)...)
+			if len(members) == 1 && other == members[0] { // only bootstrap_expect helps a node that is cut off like its Go node
+				other = odd
+			}
+		}
+		if other != odd {
+			s.do("cut", odd, "/", other)
+		}
+		s.do("blind", append([]string{"0"}, all...)...)
+		s.after(pick(s, 0, s.upTo(7*time.Second)), func() { s.do("blind", "0") })
+		s.boot(booting, pick(s, 0, 6*time.Second))
+
+		s.wait(45 * time.Second)
+		waiting := s.stillWaiting(booting)
+		require.LessOrEqual(t, len(waiting), 1, s.history())
+		require.Subset(t, []string{odd, other}, waiting, s.history())
+		require.Equal(t, 1, s.clusters, s.history())
+
+		s.do("heal", odd, "/", other)
+		s.wait(s.convergeWithin())
+		require.Empty(t, s.stillWaiting(booting), s.history())
+		require.Equal(t, 1, s.clusters, s.history())
+	})
+}
+
+// boot starts nodes within the given time. Each calls await_cluster soon afterwards.
+func (s *scenario) boot(names []string, within time.Duration) {
+	for _, name := range names {
+		s.after(s.upTo(within+time.Millisecond), func() {
+			s.do("start", name, "awaits=true")
+			s.after(time.Millisecond+s.upTo(500*time.Millisecond), func() { s.awaitCluster(s.nodes[name]) })
+		})
+	}
+}
+
+func (s *scenario) stillWaiting(names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return s.nodes[name].hasJoined })
+}
+
+// awaitCluster follows gonode_events_standing.erl until n has joined.
+func (s *scenario) awaitCluster(n *beam) {
+	states := make(map[StandingState]bool)
+	mustLeave := false
+	for _, rules := range s.rules {
+		standing := s.confirmedStanding(rules, n)
+		states[standing.State] = true
+		mustLeave = mustLeave || standing.State == StateWaiting && len(standing.Peers) > 0
+	}
+	hasMember, hasAllPeersOfMembers := false, true
+	for _, peer := range n.sees {
+		if peer.hasJoined {
+			hasMember = true
+			hasAllPeersOfMembers = hasAllPeersOfMembers && !slices.ContainsFunc(peer.global(), func(m *beam) bool { return m != n && !n.isUp(m) })
+		}
+	}
+	mayGoOn := !states[StateWaiting] && (states[StateFirst] || states[StateJoined])
+	if mayGoOn || hasMember && hasAllPeersOfMembers {
+		s.done = append(s.done, fmt.Sprint(s.now.Format("04:05.000 "), n.name, " boots with ", slices.Sorted(maps.Keys(n.sees))))
+		if !hasMember {
+			s.clusters++
+		}
+		s.goOn(n)
+		return
+	}
+	if mustLeave {
+		s.do("leave", n.name)
+	}
+	s.after(250*time.Millisecond, func() { s.awaitCluster(n) })
+}
+
+// confirmedStanding follows package engine. A search finds the running nodes to which n has a route.
+func (w *world) confirmedStanding(rules *Rules, n *beam) Standing {
+	members := w.membersFor(rules)
+	rules.Update(members, w.now)
+	gather := func(judged []string) await.Evidence {
+		evidence := await.Evidence{IsDiscovered: true, Missing: make(map[string]await.Node)}
+		for _, m := range members {
+			if m.Up.IsZero() && !slices.Contains(judged, m.Name) {
+				evidence.Missing[m.Name] = await.Node{IsUndialed: m.IsPending}
+			}
+		}
+		return evidence
+	}
+	standing, verdict := rules.Confirm(n.name, rules.Await(n.name, false), gather, w.now)
+	if verdict.Search == nil {
+		return standing
+	}
+	var sightings []await.Sighting
+	took := 10 * time.Millisecond
+	for _, name := range slices.Sorted(maps.Keys(verdict.Search)) {
+		if w.cut[[2]string{n.name, name}] {
+			took = 3500 * time.Millisecond
+		} else if other := w.nodes[name]; other.running && !n.isUp(other) {
+			sightings = append(sightings, await.Sighting{Name: name, PortResponds: true})
+		}
+	}
+	waiter := rules.Waiter(n.name)
+	w.after(took, func() { waiter.Searched(verdict.Search, sightings, nil, w.now) })
+	return standing
+}
+
+// goOn lets n's application stop waiting.
+func (w *world) goOn(n *beam) {
+	n.hasJoined = true
+	for _, rules := range w.rules {
+		rules.Await(n.name, true)
+	}
+}
+
+// membersFor returns the nodes as one Go node sees them.
+func (w *world) membersFor(rules *Rules) []Member {
+	members := w.members()
+	for i, m := range members {
+		if slices.Contains(w.unreachable[rules], m.Name) {
+			members[i].Up, members[i].IsPending = time.Time{}, false
+		}
+	}
+	return members
+}
