@@ -45,7 +45,6 @@ func HostsFiles(home, root string) []string {
 // hostsFile reads the hosts from the first candidate file that exists.
 type hostsFile struct {
 	files []*textfile.File
-	err   error // the error from the last read
 }
 
 func newHostsFile(paths []string) *hostsFile {
@@ -57,7 +56,6 @@ func newHostsFile(paths []string) *hostsFile {
 }
 
 func (f *hostsFile) read(ctx context.Context) (hosts []string, err error) {
-	defer func() { f.err = err }()
 	var paths []string
 	for _, file := range f.files {
 		data, err := file.Read(ctx)
