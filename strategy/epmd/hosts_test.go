@@ -17,7 +17,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/epmd"
+	"gonode/internal/cluster/polls"
 	"gonode/internal/testkit/strategytest"
+	"gonode/strategy"
 )
 
 // anyHost is a fake Client. Each host has one node, named "n" plus the first label of the host name. The host "hang"
@@ -178,4 +180,25 @@ func TestLocalNodeOnLoopbackHostKeepsItsName(t *testing.T) {
 			require.Equal(t, c.want, r.Text(), c)
 		})
 	}
+}
+
+// A node is first only if discovery has worked since it connected.
+func TestRefreshReadsHostsFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "hosts")
+		s := &Strategy{HostsFiles: []string{path}, Interval: time.Hour, Client: &anyHost{}}
+		var tracker polls.Tracker
+		r := strategytest.Run(t, strategy.Func(func(ctx context.Context, out chan<- strategy.Set) error {
+			return s.Run(polls.WithTracker(ctx, &tracker), out)
+		}))
+		require.ErrorIs(t, r.Next().Partial, fs.ErrNotExist)
+
+		time.Sleep(time.Second)
+		write(t, path, "'a'.\n")
+		since := time.Now()
+		require.False(t, tracker.Refresh(since))
+		r.Until("na@a")
+		synctest.Wait()
+		require.True(t, tracker.Refresh(since))
+	})
 }
