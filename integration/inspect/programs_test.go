@@ -150,7 +150,9 @@ var mayReceive = regexp.MustCompile(`(?s)\b(receive|after)\b.*->|'receive'`)
 func receivesInGoStrings(t *testing.T) map[string]string {
 	found := make(map[string]string)
 	positions := token.NewFileSet()
-	for name, source := range productFiles(t, ".go") {
+	files := productFiles(t, ".go")
+	require.NotEmpty(t, files)
+	for name, source := range files {
 		file, err := parser.ParseFile(positions, name, source, parser.SkipObjectResolution)
 		require.NoError(t, err)
 		for node := range ast.Preorder(file) {
@@ -165,7 +167,6 @@ func receivesInGoStrings(t *testing.T) map[string]string {
 			}
 		}
 	}
-	require.NotEmpty(t, found, "nodetest has a program in a string")
 	return found
 }
 

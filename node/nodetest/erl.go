@@ -38,11 +38,10 @@ func findErlang(t testing.TB) installation {
 	return found
 }
 
-const printTickTime = `io:format("nodetest_ticktime ~w~n", [application:get_env(kernel, net_ticktime, 60)]), halt().`
-
 func tryErlang(env []string) (installation, error) {
-	cmd := exec.Command("erl", "-boot", "no_dot_erlang", "-noshell", "-eval", printTickTime,
+	cmd := exec.Command("erl", "-boot", "no_dot_erlang", "-noshell",
 		"-name", "nodetest@127.0.0.1", "-dist_listen", "false", "-start_epmd", "false")
+	cmd.Args = append(cmd.Args, evalFlags(printTickTime)...)
 	cmd.Env = append(slices.Clip(env), "ERL_CRASH_DUMP_SECONDS=0")
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -65,18 +64,7 @@ func (in installation) tickFlags(tickTime time.Duration) []string {
 	return []string{"-kernel", "net_tickintensity", strconv.Itoa(intensity)}
 }
 
-// obeyStdin is an Erlang program that reads the cookie from its standard input, because other users could see an argument.
-// The node stops cleanly after another term, and halts at the end of the input, so it can't outlive the test binary.
-const obeyStdin = `{ok, Cookie} = io:read(""),
-erlang:set_cookie(node(), list_to_atom(Cookie)),
-spawn(fun Obey() ->
-	case io:read("") of
-		{ok, stop} -> init:stop(), Obey();
-		_ -> halt()
-	end
-end).`
-
-// A node prints these lines before and after it runs the code in the test's own flags, such as -s.
+// These are the lines that listening.erl and booted.erl print.
 const (
 	listeningLine = "nodetest_listening"
 	bootedLine    = "nodetest_booted"
@@ -93,11 +81,9 @@ type erl struct {
 
 // start starts the Erlang node that h represents. Its output goes to log.
 func (in installation) start(h *host, epmdPort int, flags []string, log io.Writer) (*erl, error) {
-	printLine := func(line string) string { return `io:format("` + line + `~n").` }
 	cmd := exec.Command("erl", "-boot", "no_dot_erlang", "-noshell",
-		"-name", h.name, "-start_epmd", "false", "-kernel", "inet_dist_use_interface", "{127,0,0,1}",
-		"-eval", obeyStdin, "-eval", clients, "-eval", printLine(listeningLine))
-	cmd.Args = slices.Concat(cmd.Args, flags, []string{"-eval", printLine(bootedLine)})
+		"-name", h.name, "-start_epmd", "false", "-kernel", "inet_dist_use_interface", "{127,0,0,1}")
+	cmd.Args = slices.Concat(cmd.Args, evalFlags(obeyStdin, startClients, printListening), flags, evalFlags(printBooted))
 	cmd.Env = append(slices.Clip(in.env), "ERL_EPMD_PORT="+strconv.Itoa(epmdPort))
 	cmd.Env = append(cmd.Env, "ERL_ZFLAGS="+os.Getenv("ERL_ZFLAGS")+" -noshell") // this overrides a -noinput in the environment
 	stdout, printed := io.Pipe()

@@ -10,23 +10,7 @@ import (
 	"gonode/node"
 )
 
-// clients is an Erlang program that starts client processes. A client runs the commands that it receives, and replies with
-// the result or an exit reason.
-const clients = `Client = fun Client() ->
-	receive
-		{From, Tag, {apply, M, F, A}} ->
-			From ! {Tag, try {ok, apply(M, F, A)} catch _:Reason -> {exit, Reason} end};
-		{From, Tag, {monitor, Process, Node}} ->
-			Ref = monitor(process, Process),
-			net_adm:ping(Node), % then the monitor has arrived
-			From ! {Tag, {ok, ok}},
-			receive {'DOWN', Ref, _, _, Reason} -> From ! {Tag, {exit, Reason}} end
-	end,
-	Client()
-end,
-register(nodetest, spawn(fun Start() -> receive From -> From ! spawn(Client) end, Start() end)).`
-
-// erlangClient is a client on an Erlang node. It gets its commands from a hidden Go node.
+// erlangClient is a client that clients.erl runs on an Erlang node. It gets its commands from a hidden Go node.
 type erlangClient struct {
 	control *node.Node
 	box     *node.Mailbox
