@@ -5,6 +5,7 @@
 # Scrape at least once a minute. If Prometheus watches several Erlang clusters, give the targets of each a label named cluster.
 # If the targets have a label named namespace, every alert keeps it, because the Prometheus Operator routes alerts by it.
 # The Go nodes of each namespace are then judged separately.
+# Most alerts have no label named instance, and some have none named node, so don't route by those.
 #
 # One cause fires one critical alert, however many Go nodes see it. The rules suppress the alerts that would repeat it, so
 # Alertmanager needs no inhibition rules:

@@ -1,6 +1,7 @@
 # Uses cert-manager to issue a certificate for the nodes of a StatefulSet, such as
 # shop@shop-0.shop.default.svc.cluster.local. Set dnsNames to the host parts of your node names, and mount the secret
-# cluster-node at /etc/shop in their pods. See docs/tls.md.
+# cluster-node at /etc/shop in their pods. Store ssl_dist.conf in a ConfigMap, and mount it in a different directory. For Go
+# nodes, you can set GONODE_TLS_CERT, GONODE_TLS_KEY and GONODE_TLS_CA instead. See docs/tls.md.
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata: {name: self-signed}

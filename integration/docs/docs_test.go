@@ -143,7 +143,7 @@ func pages(t *testing.T) []string {
 	t.Helper()
 	files, err := filepath.Glob("../../docs/*.md")
 	require.NoError(t, err)
-	list := []string{"README.md", "CHANGELOG.md", "CONTRIBUTING.md", "integration/release/README.md"}
+	list := []string{"README.md", "CHANGELOG.md", "CONTRIBUTING.md", "integration/README.md", "integration/release/README.md"}
 	for _, file := range files {
 		list = append(list, "docs/"+filepath.Base(file))
 	}

@@ -27,7 +27,7 @@ func TestExamplesWithErlangNodesPass(t *testing.T) {
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
 		blocks := manual.Blocks(harness.ReadFile(t, "docs/testing.md"), "go")
 		require.Len(t, blocks, 3, "TestStepsInTestingDocWork checks the first block")
-		const header = `package cart; import ("slices"; "testing"; "gonode/events"; "gonode/node/nodetest");`
+		const header = `package cart; import ("testing"; "gonode/events"; "gonode/node/nodetest");`
 		dir := t.TempDir()
 		for name, text := range map[string]string{
 			"cart.erl":     "-module(cart).\n-export([total/1]).\ntotal(Prices) -> lists:sum(Prices).\n",
