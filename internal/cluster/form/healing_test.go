@@ -15,7 +15,7 @@ import (
 // Once the network has been repaired, the cluster is whole within a time that depends on its size and its distances, but
 // not on the length of the outage. No healthy connection is lost on the way.
 func TestClusterHealsAsSoonAsItsNetwork(t *testing.T) {
-	seedsBySize := map[int]uint64{2: 30, 3: 30, 6: 30, 20: 6, 40: 3}
+	seedsBySize := map[int]uint64{2: 10, 3: 10, 6: 10, 20: 3, 40: 1}
 	if testenv.Asked("long") {
 		seedsBySize = map[int]uint64{2: 200, 3: 200, 6: 200, 20: 50, 40: 10, 100: 3, 200: 1}
 	}

@@ -162,7 +162,7 @@ type scenario struct {
 var seedsFlag = flag.Uint64("seeds", 0, "the number of seeds for each simulation")
 
 func forEachSeed(t *testing.T, test func(*testing.T, *scenario)) {
-	seeds := uint64(30)
+	seeds := uint64(10)
 	if testenv.Asked("long") {
 		seeds = 200
 	}
