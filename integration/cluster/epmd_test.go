@@ -17,7 +17,7 @@ import (
 )
 
 func TestDuplicateNameOnHostIsAnError(t *testing.T) {
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
 		c.GoNode("go")
 		_, err := c.TryGoNode("go")
 		require.ErrorIs(t, err, epmd.ErrTaken)

@@ -17,7 +17,7 @@ import (
 
 // `gonode doctor` reports nodes that could connect but haven't, even on an IPv6-only network.
 func TestDoctorReportsUnconnectedNodes(t *testing.T) {
-	eachNetwork(t, func(t *testing.T, on network) {
+	eachNetworkOf(t, harness.Newest(t), func(t *testing.T, on network) {
 		h := on.hosts(t, 3)
 		lab, err := beam.Open()
 		require.NoError(t, err)

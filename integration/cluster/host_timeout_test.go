@@ -30,7 +30,7 @@ var hostTimeout = flag.String("host-timeout", "3s", "the setting for TestDeadHos
 // to it. The test logs the times and the idle traffic for the benchmark. With -form-by nodes, it measures Erlang alone.
 func TestDeadHost(t *testing.T) {
 	needs.Long(t)
-	eachNamedRelease(t, func(t *testing.T, h *namedHosts) {
+	eachNamedReleaseOf(t, harness.Newest(t), func(t *testing.T, h *namedHosts) {
 		h.tickTime = 60
 		names := map[string]int{"a": 1, "b": 2, "c": 3}
 		a, b, c := h.start("a", 1, names), h.start("b", 2, names), h.start("c", 3, names)

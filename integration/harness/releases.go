@@ -6,7 +6,8 @@ import (
 	"gonode/integration/needs"
 )
 
-// EachRelease runs a scenario against each Erlang release, in parallel with other tests.
+// EachRelease runs a scenario against each Erlang release, in parallel with other tests. Use it for the protocol, for forming,
+// and for code that relies on OTP's internals.
 func EachRelease(t *testing.T, scenario func(t *testing.T, c *Cluster)) {
 	t.Helper()
 	eachOf(t, needs.Erlang(t), scenario)

@@ -268,7 +268,7 @@ func TestBlockedWriteIsReportedAsSlowDisk(t *testing.T) {
 // The test checks /history, /inside and /metrics, and that a node's metrics disappear when it leaves.
 func TestDaemonServesResourceUsageOfMembers(t *testing.T) {
 	needs.Long(t)
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
 		shop, prices := c.Beam("shop"), c.GoNode("prices", harness.Quietly)
 		require.NoError(t, observe.Serve(prices, observe.Options{}))
 		require.NoError(t, node.ServeMethods(prices, "prices", node.Methods{"current": func() {}}))

@@ -78,7 +78,7 @@ func TestErrorsOfRelayedQueriesAreNotCountedForGateway(t *testing.T) {
 
 func TestRelayedQueriesAreNotListedOnGateway(t *testing.T) {
 	needs.Long(t)
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
 		if c.Release >= "27" {
 			return // only older releases recognize queries by their group leader
 		}

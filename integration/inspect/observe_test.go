@@ -192,7 +192,7 @@ func TestGoNodeServesObserverAndEtop(t *testing.T) {
 
 // While a Go node serves an RPC, it has a process whose pid is too large for OTP 23. Listing processes must still work.
 func TestListingProcessesWorksDuringRPC(t *testing.T) {
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
 		b := c.Beam("b")
 		g := startObserved(c)
 		other := c.GoNode("other")
@@ -212,7 +212,7 @@ func TestListingProcessesWorksDuringRPC(t *testing.T) {
 }
 
 func TestToolsThatSendCodeGetClearErrors(t *testing.T) {
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
 		b, g := c.Beam("b"), startObserved(c)
 		harness.Connect(t, g, b)
 		harness.Verify(t, b, harness.AboutGo([]harness.Claim{

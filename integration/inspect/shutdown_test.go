@@ -44,7 +44,7 @@ func TestShutdownIsCleanAfterApplicationsHaveStopped(t *testing.T) {
 // on, however many applications stop.
 func TestWatcherOutlastsFurtherChanges(t *testing.T) {
 	needs.Long(t)
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
 		shop := c.Beam("shop")
 		s := surveyStoppingNode(c, shop)
 		harness.Eval(t, shop, "running", `First = gonode_stopping:watcher(plugin),

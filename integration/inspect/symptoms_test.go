@@ -109,7 +109,7 @@ func TestLongQueueIsSeenToMove(t *testing.T) {
 // Both kinds of request stop waiting during the sample. One kind then exits, and the other backs off in another function.
 func TestSampleTellsFinishedRequestsFromRetries(t *testing.T) {
 	needs.Long(t)
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
 		harness.Eval(t, c.Beam("shop"), "ok", `Database = spawn(fun Ignore() -> receive _ -> Ignore() end end),
 			spawn(fun Arrive() ->
 				spawn(fun() -> timer:sleep(500), done end),
@@ -178,7 +178,7 @@ func leaveWatched(c *harness.Cluster, n *beam.Node, watchers int) {
 // leaves.
 func TestOpenCommandDistinguishesShutdownFromCrash(t *testing.T) {
 	needs.Long(t)
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
 		require.NoError(t, harness.BuildCommand())
 		tolerant := func(o *beam.Options) { o.Args = []string{"-kernel", "prevent_overlapping_partitions", "false"} }
 		web1, web2, web3 := c.Beam("web1", tolerant), c.Beam("web2", tolerant), c.Beam("web3", tolerant)

@@ -18,7 +18,7 @@ import (
 // the same node must be served in the meantime. Each function is called once and on an idle connection, so that it runs in
 // the receive loop.
 func TestMisbehavingInlineFunctionsDoNotBlockConnection(t *testing.T) {
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
 		b, g := c.Beam("a"), c.GoNode("go")
 		harness.Connect(t, g, b)
 

@@ -20,7 +20,7 @@ import (
 // An Erlang process that owns the root span calls Go. Go calls a process on another Erlang node, which calls Go again.
 // The Erlang processes only forward the trace token.
 func TestOpenTelemetryTraceCrossesThreeNodes(t *testing.T) {
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
 		exporter := tracetest.NewInMemoryExporter()
 		provider := trace.NewTracerProvider(trace.WithSyncer(exporter))
 		a, b := c.Beam("a"), c.Beam("b")

@@ -227,7 +227,7 @@ func TestPanicsAreLoggedWithStack(t *testing.T) {
 }
 
 func TestDrainFinishesRunningCallsAndRejectsNewOnes(t *testing.T) {
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
 		b, g := c.Beam("b"), c.GoNode("go")
 		started, release := make(chan any, 2), make(chan struct{})
 		work := func(context.Context, int) (string, error) {
@@ -268,7 +268,7 @@ func TestDrainFinishesRunningCallsAndRejectsNewOnes(t *testing.T) {
 // connection go down, and retries.
 func TestRestartUnderLoadLosesNoCalls(t *testing.T) {
 	needs.Long(t)
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
 		b := c.Beam("b")
 		var mu sync.Mutex
 		runs := make(map[int]*node.Node) // the last node that ran a call

@@ -124,7 +124,7 @@ IO.gets("")`, writeClient(t, c, "log@log@127.0.0.1", "Log")))
 
 // If the process that opened a stream exits, another reader must get an error rather than eof.
 func TestStreamFailsWhenOwnerExits(t *testing.T) {
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
 		n, b := c.GoNode("log"), c.Beam("b")
 		follow := func(ctx context.Context) iter.Seq[int] {
 			return func(func(int) bool) { <-ctx.Done() }

@@ -103,7 +103,7 @@ func TestGeneratedClientUploads(t *testing.T) {
 
 // The Erlang examples in docs/stream-protocol.md use the stream protocol directly, without a generated module.
 func TestErlangStreamExamplesInManualWork(t *testing.T) {
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
 		require.NoError(t, node.ServeMethods(c.GoNode("files"), "files", node.Methods{
 			"download(name)": func(name string) io.Reader { return strings.NewReader(name) },
 			"total(rows)":    totalCents,

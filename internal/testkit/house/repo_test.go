@@ -96,8 +96,8 @@ func TestTargetsAndTestsInMarkdownExist(t *testing.T) {
 	}
 }
 
-// The tests that `make test-docs` selects by name must exist, because `go test -run` would ignore one that was renamed.
-func TestTestsInDocsScriptExist(t *testing.T) {
+// The tests that scripts select by name must exist, because `go test -run` would ignore one that was renamed.
+func TestTestsInScriptsExist(t *testing.T) {
 	exists := map[string]bool{} // directory:function
 	for _, f := range goFiles(t) {
 		for _, d := range f.ast.Decls {
@@ -106,10 +106,12 @@ func TestTestsInDocsScriptExist(t *testing.T) {
 			}
 		}
 	}
-	selected := regexp.MustCompile(`\./(\S+:Test\w+)`).FindAllStringSubmatch(read(t, "integration/test-docs.sh"), -1)
-	require.NotEmpty(t, selected)
-	for _, m := range selected {
-		require.True(t, exists[m[1]], "integration/test-docs.sh: there is no %s", m[1])
+	for _, script := range []string{"integration/test-docs.sh", "integration/test-all.sh"} {
+		selected := regexp.MustCompile(`\./(\S+:Test\w+)`).FindAllStringSubmatch(read(t, script), -1)
+		require.NotEmpty(t, selected, script)
+		for _, m := range selected {
+			require.True(t, exists[m[1]], "%s: there is no %s", script, m[1])
+		}
 	}
 }
 
