@@ -76,8 +76,6 @@ type (
 	}
 )
 
-type price struct{ Cents int }
-
 type warehouse struct{}
 
 func (warehouse) add(sku string, count int) (int, error)
