@@ -37,13 +37,14 @@ func documentedTypes() map[string]reflect.Type {
 		"etf.PID": reflect.TypeFor[etf.PID](), "etf.Ref": reflect.TypeFor[etf.Ref](),
 		"struct{ UserID int }": reflect.TypeFor[struct{ UserID int }](), "struct{ A int }": reflect.TypeFor[struct{ A int }](),
 		"map[string]struct{}":       reflect.TypeFor[map[string]struct{}](),
+		"json.RawMessage":           reflect.TypeFor[json.RawMessage](), // an alias, which reflect knows by another name
 		"pgtype.Range[pgtype.Int4]": reflect.TypeFor[pgtype.Range[pgtype.Int4]](),
 	}
 	for _, v := range []any{
 		false, 0, uint8(0), new(big.Int), 0.0, float32(0), "", []int{}, [2]int{}, map[string]int{},
 		new(int), etf.Tuple{}, etf.Port{}, etf.Fun{}, etf.Export{}, etf.Raw{},
 		time.Time{}, time.Second, civil.Date{}, etf.Decimal(""), decimal.Decimal{}, apd.Decimal{}, big.Float{}, json.Number(""),
-		uuid.UUID{}, netip.Addr{}, url.URL{}, json.RawMessage{}, sql.NullInt64{}, sql.Null[int]{}, mo.Option[int]{},
+		uuid.UUID{}, netip.Addr{}, url.URL{}, sql.NullInt64{}, sql.Null[int]{}, mo.Option[int]{},
 		pgtype.Numeric{}, pgtype.UUID{}, pgtype.Int8{}, pgtype.Timestamptz{}, pgtype.Timestamp{}, pgtype.Date{}, pgtype.Time{},
 		pgtype.Interval{}, pgtype.Hstore{}, pgtype.Point{}, pgtype.Line{}, &wrapperspb.Int64Value{}, &structpb.Value{}, &emptypb.Empty{},
 		&timestamppb.Timestamp{}, &durationpb.Duration{},
