@@ -7,13 +7,15 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gonode/events"
 )
 
 // warnings returns the warnings about rejoins since the last call.
 func (s *scenario) warnings() []string {
 	all := s.decisions
 	s.decisions = nil
-	return slices.DeleteFunc(all, func(d string) bool { return !strings.HasPrefix(d, kindUnstable) })
+	return slices.DeleteFunc(all, func(d string) bool { return !strings.HasPrefix(d, events.KindUnstable) })
 }
 
 // repeatFor causes a fault every five seconds.
