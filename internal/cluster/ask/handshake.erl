@@ -8,25 +8,30 @@
 %%
 %% Input:   To - the nodes
 %% Input:   Skipped - those among them with which no handshake may be begun
+%% Input:   SkippedWithList - the same, but only if this node has an allow list
 %% Input:   Alias - the name under which this node introduces itself
-%% Input:   Salt - random bytes for the digests of the cookies; see policy.erl
 %% Input:   Limit - the time for all handshakes together, in milliseconds
+%% Uses:    settings.erl - Release, Allowed, SettingsFor
 %% Result:  A map from each node to a form.Attempt.
 %% Cost:    Half a handshake for each node, up to 64 at a time. No node registers a connection.
 
 process_flag(trap_exit, true),
 Timer = erlang:start_timer(Limit, self(), expired),
 
-Release = list_to_integer(erlang:system_info(otp_release)),
-{ok, Allowed} = net_kernel:allowed(),
 Names = case net_kernel:longnames() of
     true -> longnames;
     _ -> shortnames
 end,
 SetupTime = net_kernel:connecttime(),
 
+%% OTP 27 uses the first of several flags, whereas OTP 25 ignores them all.
+Protocols = case init:get_argument(proto_dist) of
+    {ok, [First | _]} when Release >= 27 -> {ok, [First]};
+    Given -> Given
+end,
+
 %% Other modules may log either spelling as an error.
-{Module, Spelling} = case init:get_argument(proto_dist) of
+{Module, Spelling} = case Protocols of
     error -> {inet_tcp_dist, doubled};
     {ok, [["inet_tcp"]]} -> {inet_tcp_dist, doubled};
     {ok, [["inet6_tcp"]]} -> {inet6_tcp_dist, doubled};
@@ -72,17 +77,17 @@ Collect = fun
         end
 end,
 
-%% A node with an allow list would log its own alias as an intruder when it tests its handshake.
-Unchecked = case Module =:= unknown orelse Allowed =/= [] of
-    true -> To;
-    false -> Skipped
+Untried = case {Module, Allowed} of
+    {unknown, _} -> [{Peer, unsupported} || Peer <- To];
+    {_, []} -> [{Peer, skipped} || Peer <- Skipped];
+    _ -> [{Peer, skipped} || Peer <- Skipped ++ SkippedWithList]
 end,
-Outcomes = Collect(To -- Unchecked, #{}, maps:from_list([{Peer, skipped} || Peer <- Unchecked])),
+Outcomes = Collect(To -- proplists:get_keys(Untried), #{}, maps:from_list(Untried)),
 
-maps:from_list([
-    {Peer, #{outcome => maps:get(Peer, Outcomes, timeout),
-             cookie => erlang:md5([Salt, atom_to_binary(auth:get_cookie(Peer))]),
-             release => Release,
-             is_allowed => Allowed =:= [] orelse lists:member(Peer, Allowed),
-             is_dialing => net_kernel:node_info(Peer, state) =:= {ok, pending}}}
-    || Peer <- To]).
+Describe = fun(Peer) ->
+    (SettingsFor(Peer))#{outcome => maps:get(Peer, Outcomes, timeout),
+                         has_long_names => Names =:= longnames,
+                         is_allowed => Allowed =:= [] orelse lists:member(Peer, Allowed),
+                         is_dialing => net_kernel:node_info(Peer, state) =:= {ok, pending}}
+end,
+maps:from_list([{Peer, Describe(Peer)} || Peer <- To]).

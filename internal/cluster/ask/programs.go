@@ -46,7 +46,7 @@ func (r *remote) Policy(c form.Call, peer string, done func(form.Policy, error))
 // Handshake implements [form.Remote].
 func (r *remote) Handshake(c form.Call, h form.Handshakes, done func(map[string]form.Attempt, error)) {
 	in := inputs{
-		"To": atoms(h.To), "Skipped": atoms(h.Skipped),
+		"To": atoms(h.To), "Skipped": atoms(h.Skipped), "SkippedWithList": atoms(h.SkippedWithList),
 		"Alias": gen.Atom(r.aliasOf(c.Node)), "Salt": r.salt, "Limit": c.Limit.Milliseconds(),
 	}
 	r.evaluate(c, "handshake.erl", in, done)
@@ -63,9 +63,9 @@ func (r *remote) aliasOf(node string) string {
 }
 
 // CheckPort implements [form.Remote].
-func (r *remote) CheckPort(c form.Call, to string, done func(evaluate.Failure, error)) {
+func (r *remote) CheckPort(c form.Call, to string, hold time.Duration, done func(evaluate.Failure, error)) {
 	r.start(c.Deadline, done, func(ctx context.Context, failure *evaluate.Failure) (err error) {
-		*failure, err = evaluate.Reach(ctx, r.caller(c), to, c.Limit)
+		*failure, err = evaluate.ReachAndHold(ctx, r.caller(c), to, c.Limit, hold)
 		return err
 	})
 }

@@ -88,14 +88,14 @@ func (w *world) brokenInvariant(rules *Rules, a *node) string {
 	inRound, inLinks := rules.queuedPeers(a)
 	for id, b := range rules.ids {
 		if b == nil || b == a {
-			for _, set := range []bitset.Set{a.sees, a.seenBy, a.met, a.reaches, a.connectable, a.busy, a.joining, a.failed} {
+			for _, set := range []bitset.Set{a.sees, a.seenBy, a.met, a.reaches, a.connectable, a.busy, a.joining, a.failed, a.doubted} {
 				if set.Has(id) {
 					return "a set contains the node itself, or a removed one"
 				}
 			}
 			continue
 		}
-		for _, set := range []symmetricSet{metSet, connectableSet, busySet, joiningSet, failedSet} {
+		for _, set := range []symmetricSet{metSet, connectableSet, busySet, joiningSet, failedSet, doubtedSet} {
 			if set(a).Has(id) != set(b).Has(a.id) {
 				return "a set isn't symmetric for " + b.Name
 			}

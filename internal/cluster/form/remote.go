@@ -21,8 +21,8 @@ type Remote interface {
 	Policy(c Call, peer string, done func(Policy, error))
 	// Handshake has the node make half a handshake with other nodes, under an alias. It returns an Attempt for each name in h.To.
 	Handshake(c Call, h Handshakes, done func(map[string]Attempt, error))
-	// CheckPort has the node find another node's port, and open a TCP connection to it.
-	CheckPort(c Call, to string, done func(evaluate.Failure, error))
+	// CheckPort has the node find another node's port, and open a TCP connection to it, which must stay open for hold.
+	CheckPort(c Call, to string, hold time.Duration, done func(evaluate.Failure, error))
 	// Connect connects the node to others under global's lock. It only waits for those in awaited, whose values are their relays.
 	Connect(c Call, to []string, awaited map[string]string, done func(Answer, error))
 	// ConnectHidden has the node open a hidden connection, and close it again. It returns whether the two could connect.
@@ -54,29 +54,38 @@ func (c Call) withLimit(limit time.Duration) Call {
 	return c
 }
 
+// Settings are what one node of a pair contributes to a connection.
+type Settings struct {
+	Cookie    string // a salted digest
+	Release   int
+	HasTLS    bool
+	IsAllowed bool // it has no allow list, or that has the other node
+	IsDialing bool // its own attempt is in progress, and a connection would share its result
+}
+
 // Policy is how a node would treat a connection from one peer. Half a handshake can't show that.
 type Policy struct {
-	Cookie       string // a salted digest
-	Release      int
-	HasAllowList bool
-	IsAllowed    bool
-	IsDialing    bool // the node's own attempt is in progress, and a connection would share its result
+	Settings
+	ListsAlias   bool // it has no allow list, or that matches the peer's alias
+	ListsHosts   bool // it demands a certificate, so its allow list admits every name on the hosts that it has
 	HasSeenAlias bool
 }
 
+// admitsAlias reports whether the node would accept the peer's alias. Otherwise, it would log an intruder.
+func (p *Policy) admitsAlias() bool { return p.IsAllowed && (p.ListsAlias || p.ListsHosts) }
+
 // Handshakes names the nodes for [Remote.Handshake].
 type Handshakes struct {
-	To      []string
-	Skipped []string // those among them with which no handshake may be begun
+	To              []string
+	Skipped         []string // those among them with which no handshake may be begun
+	SkippedWithList []string // the same, but only if the dialing node has an allow list
 }
 
-// Attempt is the result of half a handshake. Apart from Outcome, its fields are the dialing node's side of a [Policy].
+// Attempt is the result of half a handshake, with the settings of the dialing node.
 type Attempt struct {
-	Outcome   Outcome
-	Cookie    string
-	Release   int
-	IsAllowed bool
-	IsDialing bool
+	Settings
+	Outcome      Outcome
+	HasLongNames bool
 }
 
 // Outcome is how half a handshake has ended.
@@ -84,9 +93,10 @@ type Outcome string
 
 // The values of Outcome.
 const (
-	OutcomeResponded Outcome = "responded" // a node with the target's name has sent its challenge
-	OutcomeRefused   Outcome = "refused"   // a node has refused the alias
-	OutcomeFailed    Outcome = "failed"
-	OutcomeTimeout   Outcome = "timeout"
-	OutcomeSkipped   Outcome = "skipped" // no handshake was begun
+	OutcomeResponded   Outcome = "responded" // a node with the target's name has sent its challenge
+	OutcomeRefused     Outcome = "refused"   // a node has refused the alias
+	OutcomeFailed      Outcome = "failed"
+	OutcomeTimeout     Outcome = "timeout"
+	OutcomeSkipped     Outcome = "skipped"     // Handshakes has ruled it out
+	OutcomeUnsupported Outcome = "unsupported" // the node's distribution module isn't OTP's for TCP or TLS
 )

@@ -60,7 +60,7 @@ type PortCheck struct {
 
 // Run implements [Request].
 func (q *PortCheck) Run(remote Remote, done func(Answer, error)) {
-	checkPort(remote, newCall(remote, q.From, q.relay, checkTime), q.To, done)
+	checkPort(remote, newCall(remote, q.From, q.relay, checkTime), q.To, 0, done)
 }
 
 func (q *PortCheck) record(rules *Rules, a Answer, err error, now time.Time) {
@@ -70,8 +70,8 @@ func (q *PortCheck) record(rules *Rules, a Answer, err error, now time.Time) {
 }
 
 // checkPort has c.Node check the port of another node.
-func checkPort(remote Remote, c Call, to string, done func(Answer, error)) {
-	remote.CheckPort(c.withLimit(checkTime), to, func(failure evaluate.Failure, err error) {
+func checkPort(remote Remote, c Call, to string, hold time.Duration, done func(Answer, error)) {
+	remote.CheckPort(c.withLimit(checkTime), to, hold, func(failure evaluate.Failure, err error) {
 		switch {
 		case err != nil:
 			done(Answer{}, err)
@@ -134,7 +134,7 @@ func (q *Identify) Run(remote Remote, done func(Answer, error)) {
 func (q *Identify) run(remote Remote, c Call, done func(Answer, error)) {
 	remote.Identify(c, q.To, func(id int64, err error) {
 		if q.orCheckPort && err == nil && id == 0 {
-			checkPort(remote, c, q.To, done)
+			checkPort(remote, c, q.To, 0, done)
 			return
 		}
 		done(Answer{ID: id}, err)

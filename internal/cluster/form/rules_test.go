@@ -2,6 +2,7 @@ package form
 
 import (
 	"fmt"
+	"iter"
 	"maps"
 	"reflect"
 	"slices"
@@ -22,6 +23,8 @@ import (
 //	cut, heal NODE... / NODE...    block or unblock the network between the two lists, in both directions
 //	cut1, heal1                    the same, but only from left to right
 //	deny TIME NODE... / NODE...    let the ports respond, but make handshakes fail after TIME; heal ends that
+//	hangup NODE... / NODE...       like deny, but the ports close each connection at once
+//	allow NODE... / NODE...        add the nodes on the right to the allow lists of those on the left
 //	distance TIME NODE... / NODE...  set the round trip between the two lists; "go" stands for the Go nodes
 //	away, back NODE...             disconnect running nodes from the Go nodes, or reconnect them
 //	timeout NODE...                like away, but because of the host timeout
@@ -53,6 +56,9 @@ import (
 //	lost       the number of healthy connections that global has closed
 //	asked      the number of requests since the last call; "asked 10" prints it only if it exceeds 10
 //	probed     like asked, but counts the pairs of nodes that were probed
+//	intruders  the number of aliases that nodes have logged as disallowed
+//	hidden     the number of attempts to open a hidden connection since the last call
+//	slowest    the longest time that a requested connection has taken, if that exceeds the given one
 //	told       the decisions since the last call
 //	warned     how many of these decisions say that nodes can't connect
 //	status     the status of the given topology
@@ -94,6 +100,20 @@ func expand(words []string) []string {
 	return all
 }
 
+// pairsIn returns each name before the slash with each name after it.
+func pairsIn(args []string) iter.Seq2[string, string] {
+	slash := slices.Index(args, "/")
+	return func(yield func(a, b string) bool) {
+		for _, a := range args[:slash] {
+			for _, b := range args[slash+1:] {
+				if !yield(a, b) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // run executes a command and returns its result.
 func (w *world) run(command string, args []string) (string, error) {
 	switch command {
@@ -105,6 +125,18 @@ func (w *world) run(command string, args []string) (string, error) {
 		return strconv.Itoa(strings.Count("\n"+strings.Join(w.decisions, "\n"), "\n"+events.KindApart)), nil
 	case "lost":
 		return strconv.Itoa(w.lost), nil
+	case "slowest":
+		limit, err := time.ParseDuration(args[0])
+		if w.slowestConnection > limit {
+			return w.slowestConnection.String(), err
+		}
+		return "", err
+	case "intruders":
+		return strconv.Itoa(w.intruders), nil
+	case "hidden":
+		n := w.hidden
+		w.hidden = 0
+		return strconv.Itoa(n), nil
 	case "asked", "probed":
 		n := w.requests() - w.asked
 		if command == "probed" {
@@ -206,13 +238,21 @@ func (w *world) run(command string, args []string) (string, error) {
 	case "distance", "deny":
 		times := map[string]map[[2]string]time.Duration{"distance": w.roundTrips, "deny": w.denied}[command]
 		d, err := time.ParseDuration(args[0])
-		left, right, _ := strings.Cut(strings.Join(args[1:], " "), "/")
-		for a := range strings.FieldsSeq(left) {
-			for b := range strings.FieldsSeq(right) {
-				times[[2]string{a, b}], times[[2]string{b, a}] = d, d
-			}
+		for a, b := range pairsIn(args[1:]) {
+			times[[2]string{a, b}], times[[2]string{b, a}] = d, d
 		}
 		return "", err
+	case "hangup":
+		for a, b := range pairsIn(args) {
+			w.denied[[2]string{a, b}], w.denied[[2]string{b, a}] = time.Millisecond, time.Millisecond
+			w.hangsUp[[2]string{a, b}], w.hangsUp[[2]string{b, a}] = true, true
+		}
+		return "", nil
+	case "allow":
+		for a, b := range pairsIn(args) {
+			w.nodes[a].allowList = append(slices.Clip(w.nodes[a].allowList), b)
+		}
+		return "", nil
 	case "twin":
 		return "", w.twin(args[0], args[1:])
 	case "cut", "heal", "cut1", "heal1":
@@ -318,6 +358,14 @@ func (w *world) startAll(args []string) error {
 			model.host = value
 		case "cookie":
 			model.cookie = int64(n)
+		case "allow":
+			model.allowList = expand(strings.Split(value, ","))
+		case "tls":
+			model.tls = value
+		case "module":
+			model.module = value
+		case "longnames":
+			model.hasLongNames = true
 		case "hidden":
 			model.hidden = true
 		case "alien":
@@ -374,6 +422,8 @@ func (w *world) wire(command string, left, right []string) {
 			if command == "heal" {
 				delete(w.denied, [2]string{a, b})
 				delete(w.denied, [2]string{b, a})
+				delete(w.hangsUp, [2]string{a, b})
+				delete(w.hangsUp, [2]string{b, a})
 			}
 			if command == "cut" && w.nodes[a] != nil && w.nodes[b] != nil {
 				w.sever(w.nodes[a], w.nodes[b])

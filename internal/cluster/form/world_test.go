@@ -27,6 +27,7 @@ type world struct {
 	cut      map[[2]string]bool // whether the first node is blocked from dialing the second
 	cutAt    map[[2]string]time.Time
 	denied   map[[2]string]time.Duration // the ports of these pairs respond, but a handshake fails after this time
+	hangsUp  map[[2]string]bool          // a proxy between these denied pairs closes each connection
 	severed  map[[2]string]time.Time     // when the connection of a blocked pair, or an attempt to open it, timed out
 	excluded map[string]bool
 	watches  []watch
@@ -56,10 +57,14 @@ type world struct {
 	asked      int // the request count when a script last read it
 	probed     int // the number of pairs probed
 	mostProbed int // the most pairs that a Go node has probed at once
+	intruders  int // the aliases that nodes have logged as disallowed
+	hidden     int // the attempts to open a hidden connection
 	decisions  []string
 
 	probedAt    map[[2]string]time.Time // when the latest successful probe of each pair was requested
 	oldestProbe time.Duration           // the greatest age of a probe on which a Connect has rested
+
+	slowestConnection time.Duration // the longest time that a Connect has taken for one node
 }
 
 // beam is an Erlang node.
@@ -90,6 +95,10 @@ type beam struct {
 	inbound      string         // "refuse" or "drop" if nobody can dial it
 	awaited      map[string]int // the number of requests that hold global's lock until the named guest has connected
 	cookie       int64
+	allowList    []string // nil if it has none
+	tls          string   // "mutual" if it demands certificates, "server" if it only shows one, or empty
+	module       string   // "custom" for an unknown distribution module, or "changed" if half a handshake always fails
+	hasLongNames bool
 	sees         map[string]*beam
 	version      int64
 	nodeups      []string // the name from each nodeup event, in order
@@ -127,7 +136,7 @@ func newWorld() *world {
 		nodes: map[string]*beam{}, cut: map[[2]string]bool{}, cutAt: map[[2]string]time.Time{}, excluded: map[string]bool{},
 		roundTrips: map[[2]string]time.Duration{}, introducing: map[[2]*beam]bool{}, severed: map[[2]string]time.Time{},
 		inProgress: map[requested]int{}, denied: map[[2]string]time.Duration{}, probedAt: map[[2]string]time.Time{},
-		tickTime: 8 * time.Second, tickSpread: 2 * time.Second,
+		hangsUp: map[[2]string]bool{}, tickTime: 8 * time.Second, tickSpread: 2 * time.Second,
 	}
 	w.rules = []*Rules{New(w.random.Float64)}
 	w.unreachable = map[*Rules][]string{}
@@ -260,12 +269,14 @@ func (w *world) canConnect(a, b *beam) (bool, time.Duration) {
 // canDial is like canConnect, but ignores an existing connection.
 func (w *world) canDial(a, b *beam) (bool, time.Duration) {
 	isOpen, took := w.canBegin(a, b)
-	return isOpen && a.cookie == b.cookie, took
+	return isOpen && a.cookie == b.cookie && a.allows(b.name) && b.allows(a.name), took
 }
 
 // canBegin reports whether a handshake gets as far as b's challenge, and how long the whole attempt takes.
 func (w *world) canBegin(a, b *beam) (bool, time.Duration) {
 	switch {
+	case a.hasLongNames != strings.Contains(b.name, "."):
+		return false, time.Millisecond
 	case !b.running, b.inbound == "refuse":
 		return false, time.Millisecond + epmdTrips*w.roundTrip(a.name, b.name)
 	case w.cut[[2]string{a.name, b.name}], b.silent && !b.isStalled, b.inbound == "drop":
@@ -273,7 +284,12 @@ func (w *world) canBegin(a, b *beam) (bool, time.Duration) {
 	case w.denied[[2]string{a.name, b.name}] > 0:
 		return false, w.denied[[2]string{a.name, b.name}]
 	}
-	return Incompatible(a.release, b.release) == "", 5*time.Millisecond + w.handshakeTime(a, b)
+	isCompatible := Incompatible(a.release, b.release) == "" && (a.tls == "") == (b.tls == "")
+	return isCompatible, 5*time.Millisecond + w.handshakeTime(a, b)
+}
+
+func (n *beam) allows(peer string) bool {
+	return n.allowList == nil || slices.Contains(n.allowList, peer)
 }
 
 // answerWatches completes the Watch requests that have failed or timed out, or whose node has a new view.
