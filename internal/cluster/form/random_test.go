@@ -27,6 +27,23 @@ func TestClusterRecoversFromRandomFaults(t *testing.T) {
 	})
 }
 
+// The same holds if the nodes have allow lists, or can't make half a handshake. None of them logs an alias as an intruder.
+func TestRestrictedClusterRecoversFromRandomFaults(t *testing.T) {
+	for _, keys := range []string{"allow=n1..n8", "allow=n1..n8 tls=mutual", "module=custom", "module=changed"} {
+		t.Run(keys, func(t *testing.T) {
+			forSeeds(t, 3, func(t *testing.T, s *scenario) {
+				s.keys = strings.Fields(keys)
+				s.start("t", "n1..n8")
+				s.injectFaults(30)
+				s.wait(s.convergeWithin())
+				require.Equal(t, "8*", s.groups(), s.history())
+				s.requireNoAvoidableLoss()
+				require.Zero(t, s.intruders, s.history())
+			})
+		})
+	}
+}
+
 // If the faults are far enough apart, none of them strikes during a join. The same then holds at a distance, where a join
 // rests on older probes, and the cluster is whole as soon as after a single outage.
 func TestClusterRecoversPromptlyFromSeparateFaults(t *testing.T) {
@@ -153,6 +170,7 @@ type scenario struct {
 	choose *rand.Rand
 	names  []string
 	done   []string
+	keys   []string // for each node that start and injectFaults start
 
 	clusters int // how many nodes have booted without a member as their peer
 
@@ -205,7 +223,7 @@ func (s *scenario) requireNoAvoidableLoss() {
 func (s *scenario) start(topology, pattern string) {
 	names := expand([]string{pattern})
 	s.names = append(s.names, names...)
-	s.do("start", append(names, "topology="+topology)...)
+	s.do("start", slices.Concat(names, s.keys, []string{"topology=" + topology})...)
 	s.wait(time.Second)
 }
 
@@ -229,7 +247,7 @@ func (s *scenario) injectFaults(count int) {
 		case 2:
 			s.do("kill", names[0])
 			s.wait(max(minBootTime, time.Duration(s.choose.IntN(3000))*time.Millisecond))
-			s.do("start", names[0], "topology="+s.nodes[names[0]].topology)
+			s.do("start", append([]string{names[0], "topology=" + s.nodes[names[0]].topology}, s.keys...)...)
 		case 3:
 			s.do("leave", names[0])
 		default:
