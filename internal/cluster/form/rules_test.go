@@ -65,7 +65,7 @@ import (
 //	apart      the nodes that can't connect to the given node
 //	skipped    the nodes that are left out, with the reasons
 //	await      the standing of the given node and its holdups; its application goes on if it is first or has joined
-//	reset      clear the requests, probes and decisions
+//	reset      clear the requests, probes, hidden connections and decisions
 func TestRules(t *testing.T) {
 	scripttest.Run(t, func() func([]string) (string, error) {
 		w := newWorld()
@@ -190,6 +190,7 @@ func (w *world) run(command string, args []string) (string, error) {
 	case "reset":
 		w.asked = w.requests()
 		w.probed = 0
+		w.hidden = 0
 		w.decisions = nil
 		return "", nil
 	case "gonodes":
