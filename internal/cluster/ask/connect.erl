@@ -1,8 +1,8 @@
 %% Connects this node to other nodes.
 %%
 %% Input:   To - the nodes
-%% Input:   Guests - those among them that this node can't dial, and that are about to dial it,
-%%          each as {Guest, Relay}, where Relay is a member that is connected to it
+%% Input:   Awaited - those among them that this node can't dial, and that are about to dial it,
+%%          each as {Peer, Relay}, where Relay is a member that is connected to it
 %% Input:   Limit - the timeout for a call to such a member, in milliseconds
 %% Uses:    each.erl - NewDeadline, CallForEach
 %% Result:  A form.Answer.
@@ -11,8 +11,8 @@
 
 Deadline = NewDeadline(),
 
-%% connect_node/1 also returns true for a hidden connection, such as a visit by another Go node.
-%% Visits close quickly, so retry.
+%% connect_node/1 also returns true for a hidden connection, such as one that briefly.erl has opened
+%% for another Go node. Those close quickly, so retry.
 Connect = fun Connect(Nodes, Retries) ->
     Results = CallForEach(fun net_kernel:connect_node/1, Nodes, Deadline),
     case [Node || {Node, true} <- Results, not lists:member(Node, nodes())] of
@@ -30,8 +30,8 @@ Answer = fun(Attempted) ->
 end,
 
 %% Holding this lock keeps global from synchronizing before all nodes are connected. Otherwise, it
-%% could monitor a registered process over another Go node's visit, and forget the name when the
-%% visit closes. With dist_auto_connect set to never, it would also disconnect nodes, because it
+%% could monitor a registered process over such a hidden connection, and forget the name when
+%% that closes. With dist_auto_connect set to never, it would also disconnect nodes, because it
 %% can't complete the mesh itself. And if this node synchronizes through a near member just as a
 %% distant one connects, global in OTP 27 drops the distant member's names for good.
 %% Concurrent requests share the lock.
@@ -44,19 +44,19 @@ LockTime = case application:get_env(kernel, dist_auto_connect) of
     _ -> 100
 end,
 
-HasLeft = fun(Guest, Relay) ->
+HasLeft = fun(Peer, Relay) ->
     lists:member(Relay, nodes())
-        andalso not lists:member(Guest, erpc:call(Relay, erlang, nodes, [], Limit))
+        andalso not lists:member(Peer, erpc:call(Relay, erlang, nodes, [], Limit))
 end,
-IsLate = fun({Guest, Relay}) -> not (lists:member(Guest, nodes()) orelse HasLeft(Guest, Relay)) end,
+IsLate = fun({Peer, Relay}) -> not (lists:member(Peer, nodes()) orelse HasLeft(Peer, Relay)) end,
 
-%% The lock is held until each guest has connected or left. Otherwise, global would dial a guest
+%% The lock is held until each awaited node has connected or left. Otherwise, global would dial one
 %% that is late, fail, and make all nodes disconnect it.
-AwaitGuests = fun AwaitGuests() ->
-    case lists:any(IsLate, Guests) andalso erlang:monotonic_time(millisecond) < Deadline of
+AwaitDials = fun AwaitDials() ->
+    case lists:any(IsLate, Awaited) andalso erlang:monotonic_time(millisecond) < Deadline of
         true ->
             timer:sleep(20),
-            AwaitGuests();
+            AwaitDials();
         false ->
             ok
     end
@@ -64,8 +64,8 @@ end,
 
 Join = fun() ->
     IsLocked = global:set_lock(Lock, [node()], 3),
-    Attempts = Connect(To -- [Guest || {Guest, _} <- Guests], 10),
-    AwaitGuests(),
+    Attempts = Connect(To -- [Peer || {Peer, _} <- Awaited], 10),
+    AwaitDials(),
     %% The result is taken before the wait, during which a node that has connected may stop.
     Result = Answer([Node || {Node, _} <- Attempts]),
     case IsLocked of
@@ -78,7 +78,7 @@ Join = fun() ->
     Result
 end,
 
-%% A hidden connection that outlasts a visit belongs to the application, and can't become visible.
+%% A hidden connection that lasts longer belongs to the application, and can't become visible.
 %% The request is then repeated again and again, so taking the lock would stop all registrations.
 JoinIfPossible = fun JoinIfPossible(Retries) ->
     case {To -- nodes(connected), To -- nodes()} of

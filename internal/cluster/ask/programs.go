@@ -72,11 +72,11 @@ func (r *remote) CheckPort(c form.Call, to string, hold time.Duration, done func
 
 // Connect implements [form.Remote].
 func (r *remote) Connect(c form.Call, to []string, awaited map[string]string, done func(form.Answer, error)) {
-	guests := etf.List{}
+	pairs := etf.List{}
 	for name, relay := range awaited {
-		guests = append(guests, etf.Tuple{gen.Atom(name), gen.Atom(relay)})
+		pairs = append(pairs, etf.Tuple{gen.Atom(name), gen.Atom(relay)})
 	}
-	r.evaluate(c, "connect.erl", inputs{"To": atoms(to), "Guests": guests, "Limit": c.Limit.Milliseconds()}, done)
+	r.evaluate(c, "connect.erl", inputs{"To": atoms(to), "Awaited": pairs, "Limit": c.Limit.Milliseconds()}, done)
 }
 
 // ConnectHidden implements [form.Remote].

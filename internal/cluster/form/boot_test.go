@@ -99,7 +99,7 @@ func (s *scenario) awaitCluster(n *beam) {
 
 // confirmedStanding follows package engine. A search finds the running nodes to which n has a route.
 func (w *world) confirmedStanding(rules *Rules, n *beam) Standing {
-	members := w.membersFor(rules)
+	members := w.listingsFor(rules)
 	rules.Update(members, w.now)
 	gather := func(judged []string) await.Evidence {
 		evidence := await.Evidence{IsDiscovered: true, Missing: make(map[string]await.Node)}
@@ -137,8 +137,8 @@ func (w *world) goOn(n *beam) {
 }
 
 // membersFor returns the nodes as one Go node sees them.
-func (w *world) membersFor(rules *Rules) []Member {
-	members := w.members()
+func (w *world) listingsFor(rules *Rules) []Listing {
+	members := w.listings()
 	for i, m := range members {
 		if slices.Contains(w.unreachable[rules], m.Name) {
 			members[i].Up, members[i].IsPending = time.Time{}, false

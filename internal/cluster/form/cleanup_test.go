@@ -58,7 +58,7 @@ func TestRulesRemoveNodeOnceItsJoinExpires(t *testing.T) {
 	rules := New(func() float64 { return 0 })
 	var orders Orders
 	rules.connect(&orders, rules.get("a"), []*node{rules.get("job")}, nil)
-	rules.Update([]Member{{Name: "a"}}, now)
+	rules.Update([]Listing{{Name: "a"}}, now)
 	rules.Done(orders.Requests[0], Answer{Reached: []string{"job"}}, nil, now)
 	rules.Tick(rules.Tick(now).Wake)
 	require.NotContains(t, rules.nodes, "job")

@@ -23,7 +23,7 @@ type direction struct {
 	failure    failure // of the last attempt that has failed
 	hasFailed  bool    // an attempt has failed, or from can't be asked to make one
 	hasTried   bool    // from has responded with a failure, so it wasn't silent then
-	isUnproven bool    // the last probe may have reached a namesake; see Answer.unproven
+	isUnproven bool    // the last probe may have reached another node with that name; see Answer.unproven
 }
 
 // failure is why an attempt to reach a node has failed.
@@ -38,7 +38,7 @@ type cause int
 
 const (
 	causeOther     cause = iota
-	causeNamesake        // the name leads to another node
+	causeDuplicate       // the name leads to another node
 	causeExhausted       // the node that has made the attempt is out of files or ports, so it can't accept a connection either
 )
 
@@ -121,8 +121,8 @@ func (f *failedPair) startingAt(n *node) *direction {
 	return f.directions[1]
 }
 
-// verdict returns what the pair means for the join of its groups. Strict groups have to wait until it can connect. Lenient ones
-// are joined without it, unless global might connect one of its nodes to a namesake of the other, which breaks both clusters.
+// verdict returns what the pair means for the join of its groups. Strict groups have to wait until it can connect. Non-strict ones
+// are joined without it, unless global might connect one of its nodes to a duplicate of the other, which breaks both clusters.
 func (f *failedPair) verdict(isStrict bool, orders *Orders) verdict {
 	switch {
 	case isStrict, f.directions[0].isUnproven, f.directions[1].isUnproven:

@@ -9,22 +9,22 @@ import (
 
 // group is a set of members that are connected to each other, directly or through others.
 type group struct {
-	members     bitset.Set
-	all         bitset.Set // the members and their peers; Erlang's global would connect a joining node to all of these
-	goNodes     bitset.Set // the visible Go nodes that the members are connected to
-	mesh        bitset.Set // the nodes that every member should be connected to; see meshOf
-	size        int        // number of members
-	first       *node
-	topologies  []string  // the topologies of the members, sorted
-	delegates   []*node   // one node in all for each topology; see addTopologies
-	strict      bool      // prevent_overlapping_partitions is on for some member
-	missingPair *pair     // a member and a node in mesh that aren't connected; nil if there are none
-	ready       time.Time // the earliest time at which the group may join another
-	stable      time.Time // the earliest time at which its missing pairs may be connected
-	disputed    *node     // a member reports a connection to this node, which doesn't report it; see compareNames
+	members         bitset.Set
+	all             bitset.Set // the members and their peers; Erlang's global would connect a joining node to all of these
+	goNodes         bitset.Set // the visible Go nodes that the members are connected to
+	mesh            bitset.Set // the nodes that every member should be connected to; see meshOf
+	size            int        // number of members
+	first           *node
+	topologies      []string  // the topologies of the members, sorted
+	representatives []*node   // one node in all for each topology; see addTopologies
+	strict          bool      // prevent_overlapping_partitions is on for some member
+	missingPair     *pair     // a member and a node in mesh that aren't connected; nil if there are none
+	ready           time.Time // the earliest time at which the group may join another
+	stable          time.Time // the earliest time at which its missing pairs may be connected
+	disputed        *node     // a member reports a connection to this node, which doesn't report it; see compareNames
 
 	noAutoConnect bool // View.NoAutoConnect is set for some member
-	isNew         bool // it isn't a cluster; see newcomer.go
+	isNew         bool // it isn't a cluster; see new_groups.go
 
 	taken       bool // in this tick, the group was chosen for a join or is waiting for one
 	isKeptApart bool // in this tick, it is new, and isn't joined to other new nodes
@@ -116,7 +116,7 @@ func (rules *Rules) findMissingPair(g *group) {
 		}
 		g.ready = latest(g.ready, n.lostAt.Add(settleFor))
 		if missing != nil && !n.isWaiting() { // a node that is waiting has nothing to lose
-			// The group may still be splitting, because nodes notice a dead peer up to half a net_ticktime apart. Even a lenient
+			// The group may still be splitting, because nodes notice a dead peer up to half a net_ticktime apart. Even a non-strict
 			// group waits for that, or one partition would be reported as many pairs, and a pair that keeps disconnecting
 			// would be reconnected every two seconds.
 			g.stable = latest(g.stable, n.lostAt.Add(n.view.TickTime/2))
@@ -132,13 +132,13 @@ func (rules *Rules) first(s bitset.Set) *node {
 	return nil
 }
 
-// outsiders returns the nodes that are connected to members of g, but aren't members themselves.
-func (g *group) outsiders() bitset.Set { return g.all.Without(g.members) }
+// nonMembers returns the nodes that are connected to members of g, but aren't members themselves.
+func (g *group) nonMembers() bitset.Set { return g.all.Without(g.members) }
 
-// outsidersWhere returns the outsiders of g that match.
-func (rules *Rules) outsidersWhere(g *group, matches func(*node) bool) bitset.Set {
+// nonMembersWhere returns the non-members of g that match.
+func (rules *Rules) nonMembersWhere(g *group, matches func(*node) bool) bitset.Set {
 	var found bitset.Set
-	for id := range g.outsiders().All() {
+	for id := range g.nonMembers().All() {
 		if matches(rules.ids[id]) {
 			found.Add(id)
 		}

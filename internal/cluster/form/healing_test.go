@@ -29,7 +29,7 @@ func TestClusterHealsAsSoonAsItsNetwork(t *testing.T) {
 				var extraPause time.Duration
 				if s.choose.IntN(3) == 0 {
 					s.do("restart")
-					extraPause = s.pauseForLenientPairs()
+					extraPause = s.pauseForNonStrictPairs()
 				}
 				s.wait(outage / 2)
 				repair()
@@ -137,16 +137,16 @@ func (s *scenario) upTo(limit time.Duration) time.Duration {
 	return time.Duration(s.choose.Int64N(limit.Milliseconds())) * time.Millisecond
 }
 
-// startConnected starts a cluster that is already whole. Its nodes may be distant, and some or all of them may be lenient.
+// startConnected starts a cluster that is already whole. Its nodes may be distant, and some or all of them may be non-strict.
 func (s *scenario) startConnected(size int) {
 	s.names = expand([]string{fmt.Sprint("n1..n", size)})
 	if s.choose.IntN(3) > 0 {
 		s.spread(s.names)
 		s.tls = pick(s, false, true)
 	}
-	lenient := pick(s, 0, 0, size/2, size)
-	s.do("start", append(slices.Clone(s.names[:lenient]), "otp=24")...)
-	s.do("start", s.names[lenient:]...)
+	nonStrict := pick(s, 0, 0, size/2, size)
+	s.do("start", append(slices.Clone(s.names[:nonStrict]), "otp=24")...)
+	s.do("start", s.names[nonStrict:]...)
 	s.connectAll(s.names)
 }
 
@@ -212,12 +212,12 @@ func (s *scenario) healingTime(names []string) time.Duration {
 	return limit
 }
 
-// pauseForLenientPairs returns how much more than a second the next attempt may be away, if a Go node starts during the current
-// outage. The package comment allows 20 ms for each blocked pair if all nodes are lenient.
-func (s *scenario) pauseForLenientPairs() time.Duration {
+// pauseForNonStrictPairs returns how much more than a second the next attempt may be away, if a Go node starts during the current
+// outage. The package comment allows 20 ms for each blocked pair if all nodes are non-strict.
+func (s *scenario) pauseForNonStrictPairs() time.Duration {
 	var pause time.Duration
 	for i, a := range s.names {
-		if !s.nodes[a].lenient {
+		if !s.nodes[a].nonStrict {
 			return 0
 		}
 		for _, b := range s.names[:i] {

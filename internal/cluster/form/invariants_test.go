@@ -34,7 +34,7 @@ func (w *world) count(rules *Rules, q Request, change int) {
 	}
 }
 
-// checkReplacements panics if the requests of a tick give global the chance to use a hidden connection between lenient nodes. No
+// checkReplacements panics if the requests of a tick give global the chance to use a hidden connection between non-strict nodes. No
 // Replace may be in progress between groups that are being joined.
 func (w *world) checkReplacements(rules *Rules, requests []Request) {
 	if !slices.ContainsFunc(requests, func(q Request) bool { _, ok := q.(*Connect); return ok }) {

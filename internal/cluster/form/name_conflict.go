@@ -88,7 +88,7 @@ func (rules *Rules) compareNames(groups []*group, orders *Orders) {
 		}
 	}
 	for i, g := range groups {
-		for id := range g.outsiders().All() {
+		for id := range g.nonMembers().All() {
 			j := groupIndex[id] - 1
 			if j < 0 {
 				continue
@@ -154,7 +154,7 @@ func (rules *Rules) resolveNameConflict(relation *groupPair, smaller, larger *gr
 	n := conflict.node
 	wait := firstWait
 	a, b := conflict.sides[0].id, conflict.sides[1].id
-	isOutsider := !smaller.members.Has(n.id) && !larger.members.Has(n.id)
+	isNonMember := !smaller.members.Has(n.id) && !larger.members.Has(n.id)
 	stalePeers := n.stalePeers().And(smaller.members.Or(larger.members))
 	switch {
 	case a != 0 && b != 0 && a != b:
@@ -164,10 +164,10 @@ func (rules *Rules) resolveNameConflict(relation *groupPair, smaller, larger *gr
 			rules.reportDuplicateName(n, orders.now)
 		}
 		wait = min(max(orders.now.Sub(conflict.since), firstWait), maxWait)
-	case isOutsider && n.predecessor.isReplaced(a, b):
+	case isNonMember && n.predecessor.isReplaced(a, b):
 		// The join would make global connect the new node to members that haven't lost the earlier one. So wait until they
 		// have, or until the new node is a member and can take its place.
-	case isOutsider: // n needn't prevent the join
+	case isNonMember: // n needn't prevent the join
 		relation.harmless.Add(n.id)
 		wait = 0
 	case a == b: // n is connected to both groups, but its view is outdated, so request a new one

@@ -13,7 +13,7 @@ type Ping struct {
 	To string
 
 	members []string  // those to ask
-	session time.Time // the node's Member.Up
+	session time.Time // the node's Listing.Up
 }
 
 // Run implements [Request].

@@ -136,17 +136,17 @@ func TestTopologiesStayApartUnderRandomFaults(t *testing.T) {
 	})
 }
 
-// A call has connected topology a to another topology, or to a foreign node. Each topology still ends up in one cluster
+// A call has connected topology a to another topology, or to an unformed node. Each topology still ends up in one cluster
 // without a lost connection, and topology c stays apart.
 func TestConnectedTopologiesRecoverFromRandomFaults(t *testing.T) {
-	for _, caller := range []string{"b1", "foreign"} {
+	for _, caller := range []string{"b1", "unformed"} {
 		t.Run(caller, func(t *testing.T) {
 			forEachSeed(t, func(t *testing.T, s *scenario) {
 				s.minPause = time.Second // no rule can foresee that a node leaves while it is being joined
 				s.start("a", "a1..a3")
 				s.start("b", "b1..b3")
 				s.start("c", "c1..c2")
-				s.start("", "foreign")
+				s.start("", "unformed")
 				s.do("connect", caller, "a1")
 				s.injectFaults(30)
 				s.wait(s.convergeWithin())

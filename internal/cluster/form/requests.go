@@ -103,7 +103,7 @@ func (q *Connect) record(rules *Rules, a Answer, err error, now time.Time) {
 	for _, to := range rules.release(q.From, q.To...) {
 		rules.handleConnectResult(q, to, a, err, now)
 	}
-	if rules.nodes[q.From] != nil && q.relay == "" { // the members report their connections to a guest
+	if rules.nodes[q.From] != nil && q.relay == "" { // the members report their connections to an unlisted node
 		rules.reportJoined(q, a, err, now)
 	}
 }

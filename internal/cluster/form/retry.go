@@ -53,7 +53,7 @@ func (rules *Rules) retry(f *failedPair, via helpers, orders *Orders) {
 		if d.from.isSilent {
 			continue
 		}
-		q := &Probe{retrier: d, relay: rules.relayTo(d.from, via.forGuests), isPaced: f.isConfirmed() && !f.awaitsProbe}
+		q := &Probe{retrier: d, relay: rules.relayTo(d.from, via.forUnlisted), isPaced: f.isConfirmed() && !f.awaitsProbe}
 		if !d.from.isMember() && q.relay == "" {
 			d.giveUp()
 			continue

@@ -306,7 +306,7 @@ func (w *world) run(command string, args []string) (string, error) {
 
 // await asks the first Go node as gonode_events:await_cluster/1 does.
 func (w *world) await(n *beam) Standing {
-	w.rules[0].Update(w.members(), w.now)
+	w.rules[0].Update(w.listings(), w.now)
 	standing := w.rules[0].Await(n.name, n.hasJoined)
 	if standing.State == StateFirst || standing.State == StateJoined {
 		w.goOn(n)
@@ -352,7 +352,7 @@ func (w *world) startAll(args []string) error {
 		case "over":
 			over, _ = time.ParseDuration(value)
 		case "otp":
-			model.release, model.lenient = n, n < 25
+			model.release, model.nonStrict = n, n < 25
 		case "topology":
 			model.topology = value
 		case "host":

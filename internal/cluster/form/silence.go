@@ -152,7 +152,7 @@ func (rules *Rules) endSilence(n *node, now time.Time) {
 // old ones resume. If those timed out while global was still waiting to introduce the node, it would lose names.
 func (rules *Rules) dialReturningNodes(groups []*group, orders *Orders) {
 	for _, g := range groups {
-		for id := range g.outsiders().All() {
+		for id := range g.nonMembers().All() {
 			n := rules.ids[id]
 			if !n.isDialDue {
 				continue
@@ -171,7 +171,7 @@ func (rules *Rules) leftOut(g, other *group) bitset.Set {
 	if g.noAutoConnect || other.noAutoConnect {
 		return nil
 	}
-	return rules.outsidersWhere(g, func(n *node) bool {
+	return rules.nonMembersWhere(g, func(n *node) bool {
 		if !n.isSilent || n.view.NoAutoConnect {
 			return false
 		}

@@ -10,19 +10,19 @@ import (
 // This file keeps topologies apart. The rules never connect two topologies first, but Erlang does as soon as a node calls
 // one in another topology. From then on, their group may still be joined with any group that adds nothing new to it.
 
-// addTopologies fills in g.topologies and g.delegates.
+// addTopologies fills in g.topologies and g.representatives.
 func (rules *Rules) addTopologies(g *group) {
 	for id := range g.all.All() {
 		n := rules.ids[id]
 		if g.members.Has(id) && !g.hasMembersOf(n.Topology) {
 			g.topologies = append(g.topologies, n.Topology)
 		}
-		// Requests never run on foreign nodes, so a pair of them can't be probed. Each therefore counts as a topology of its
+		// Requests never run on unformed nodes, so a pair of them can't be probed. Each therefore counts as a topology of its
 		// own, which keeps a join from connecting one to another.
-		if n.Foreign {
-			g.delegates = append(g.delegates, n)
+		if n.Unformed {
+			g.representatives = append(g.representatives, n)
 		} else if n.Topology != "" && !g.represents(n) {
-			g.delegates = append(g.delegates, n)
+			g.representatives = append(g.representatives, n)
 		}
 	}
 	slices.Sort(g.topologies)
@@ -32,15 +32,15 @@ func (g *group) hasMembersOf(topology string) bool { return slices.Contains(g.to
 
 // represents reports whether g is already connected to n's topology.
 func (g *group) represents(n *node) bool {
-	if n.Foreign {
+	if n.Unformed {
 		return g.all.Has(n.id)
 	}
-	return slices.ContainsFunc(g.delegates, func(d *node) bool { return d.Topology == n.Topology })
+	return slices.ContainsFunc(g.representatives, func(d *node) bool { return d.Topology == n.Topology })
 }
 
 // newTo returns a node in g whose topology the other group isn't connected to, or nil if there is none.
 func (g *group) newTo(other *group) *node {
-	for _, n := range g.delegates {
+	for _, n := range g.representatives {
 		if !other.represents(n) {
 			return n
 		}
@@ -66,23 +66,23 @@ func mergeReason(g, other *group) string {
 }
 
 // meshOf returns the nodes that every member of g should be connected to. Normally, those are just the members. Before a
-// join, they include the foreign nodes, because the join makes Erlang's global module connect the members to those too. So does
+// join, they include the unformed nodes, because the join makes Erlang's global module connect the members to those too. So does
 // restoring a connection between two members.
 func (rules *Rules) meshOf(g *group, groups []*group) bitset.Set {
-	var foreign bitset.Set
-	for _, n := range g.delegates {
-		if n.Foreign && !n.isSilent {
-			foreign.Add(n.id)
+	var unformed bitset.Set
+	for _, n := range g.representatives {
+		if n.Unformed && !n.isSilent {
+			unformed.Add(n.id)
 		}
 	}
-	if foreign.Empty() {
+	if unformed.Empty() {
 		return g.members
 	}
 	mayJoin := func(other *group) bool {
 		return other != g && sharedTopology(g, other) != "" && !mergesTopologies(g, other)
 	}
 	if slices.ContainsFunc(groups, mayJoin) || g.strict && rules.lacksMemberPair(g) {
-		return g.members.Or(foreign)
+		return g.members.Or(unformed)
 	}
 	return g.members
 }

@@ -38,7 +38,7 @@ func TestWarningReturnsWithItsCause(t *testing.T) {
 	const partition = "parts of the cluster can't reach each other"
 	tests := map[string]struct{ setup, fault, repair, warning string }{
 		"partition":                           {"start a b c d", "cut a b / c d", "heal a b / c d", partition},
-		"lenient partition":                   {"start a b c d otp=24", "cut a b / c d", "heal a b / c d", partition},
+		"non-strict partition":                {"start a b c d otp=24", "cut a b / c d", "heal a b / c d", partition},
 		"partition that a call heals":         {"start a b c", "cut a b / c", "heal a b / c; connect a c", partition},
 		"partition beside a node that is out": {"start a b c d; start x cookie=1", "cut a b / c d", "heal a b / c d", partition},
 		"partition whose node is stopped for the repair": {
@@ -48,10 +48,10 @@ func TestWarningReturnsWithItsCause(t *testing.T) {
 			"distance 100ms a b / c; start a b c", "cut a b / c",
 			"heal a b / c; wait 500ms; cut a b / c; wait 4s; heal a b / c", partition,
 		},
-		"cookie":         {"start a b c", "kill c; wait 1s; start c cookie=1", "kill c; wait 1s; start c", DifferentCookies},
-		"pair":           {"start a b c d", "cut a / d; kill d; wait 1s; start d", "heal a / d", "gonode doctor a d"},
-		"lenient pair":   {"start a b c d otp=24", "cut a / d", "heal a / d", "gonode doctor a d"},
-		"duplicate name": {"start a b c", "kill c; wait 1s; twin b c", "leave c", events.KindDoubled},
+		"cookie":          {"start a b c", "kill c; wait 1s; start c cookie=1", "kill c; wait 1s; start c", DifferentCookies},
+		"pair":            {"start a b c d", "cut a / d; kill d; wait 1s; start d", "heal a / d", "gonode doctor a d"},
+		"non-strict pair": {"start a b c d otp=24", "cut a / d", "heal a / d", "gonode doctor a d"},
+		"duplicate name":  {"start a b c", "kill c; wait 1s; twin b c", "leave c", events.KindDoubled},
 		"distant duplicate name": {
 			"distance 300ms go b / c; start a b c", "kill c; wait 1s; twin b c", "leave c", events.KindDoubled,
 		},

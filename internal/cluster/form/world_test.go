@@ -34,8 +34,8 @@ type world struct {
 
 	unreachable map[*Rules][]string // the nodes that a Go node can't connect to
 
-	// overlapped is when a node last connected to a foreign node whose peers aren't connected to each other. The rules don't see
-	// a foreign node's connections, so they can't foresee what global does then.
+	// overlapped is when a node last connected to an unformed node whose peers aren't connected to each other. The rules don't see
+	// an unformed node's connections, so they can't foresee what global does then.
 	overlapped time.Time
 
 	inProgress  map[requested]int // the number of requests that haven't returned
@@ -91,9 +91,9 @@ type beam struct {
 	manual       bool           // dist_auto_connect never
 	awaits       bool           // its application calls await_cluster while it boots
 	hasJoined    bool           // that call has succeeded
-	lenient      bool           // prevent_overlapping_partitions is off
+	nonStrict    bool           // prevent_overlapping_partitions is off
 	inbound      string         // "refuse" or "drop" if nobody can dial it
-	awaited      map[string]int // the number of requests that hold global's lock until the named guest has connected
+	awaited      map[string]int // the number of requests that hold global's lock until the named unlisted node has connected
 	cookie       int64
 	allowList    []string // nil if it has none
 	tls          string   // "mutual" if it demands certificates, "server" if it only shows one, or empty
@@ -178,7 +178,7 @@ func (w *world) tick() {
 	w.needsTick = false
 	w.ticks++
 	for _, r := range w.rules {
-		r.Update(w.membersFor(r), w.now)
+		r.Update(w.listingsFor(r), w.now)
 		orders := r.Tick(w.now)
 		for _, q := range orders.Requests {
 			switch q := q.(type) {
@@ -220,14 +220,14 @@ func (w *world) requests() int {
 	return n
 }
 
-func (w *world) members() []Member {
-	var all []Member
+func (w *world) listings() []Listing {
+	var all []Listing
 	for _, name := range slices.Sorted(maps.Keys(w.nodes)) {
 		n := w.nodes[name]
 		if n.gone {
 			continue
 		}
-		m := Member{Name: n.name, Topology: n.topology, Foreign: n.topology == "", Excluded: w.excluded[n.name], Hidden: n.hidden, Up: n.up}
+		m := Listing{Name: n.name, Topology: n.topology, Unformed: n.topology == "", Excluded: w.excluded[n.name], Hidden: n.hidden, Up: n.up}
 		m.IsPending = n.isPending
 		all = append(all, m)
 	}
@@ -336,7 +336,7 @@ func (n *beam) view() View {
 		ID:         n.id,
 		Stopping:   n.stopping,
 		ConnectAll: !n.noConnectAll,
-		Strict:     !n.lenient,
+		Strict:     !n.nonStrict,
 		Release:    n.release,
 
 		NoAutoConnect: n.manual,
@@ -377,7 +377,7 @@ func (w *world) connect(a *beam, names []string) {
 	for i, c := range clusters {
 		for _, x := range slices.Concat(clusters[:i]...) {
 			for _, y := range c {
-				if x.lenient && y.lenient && x.hasLost(y) && slices.ContainsFunc(c, x.isUp) {
+				if x.nonStrict && y.nonStrict && x.hasLost(y) && slices.ContainsFunc(c, x.isUp) {
 					continue // real nodes only sometimes repair a missing pair on this occasion, so the rules must not rely on it
 				}
 				if x != y && !x.isUp(y) && !w.introducing[[2]*beam{x, y}] {
@@ -425,16 +425,16 @@ func (n *beam) hasLost(other *beam) bool {
 
 // link connects two nodes, replacing any connections to earlier nodes with the same names.
 func (w *world) link(a, b *beam) {
-	w.evictNamesake(a, b)
-	w.evictNamesake(b, a)
+	w.evictDuplicate(a, b)
+	w.evictDuplicate(b, a)
 	a.sees[b.name], b.sees[a.name] = b, a
 	a.nodeups, b.nodeups = append(a.nodeups, b.name), append(b.nodeups, a.name)
 	a.version++
 	b.version++
 }
 
-// evictNamesake closes the peer's connection to another node with n's name, as any handshake with n does.
-func (w *world) evictNamesake(n, peer *beam) {
+// evictDuplicate closes the peer's connection to another node with n's name, as any handshake with n does.
+func (w *world) evictDuplicate(n, peer *beam) {
 	if older := peer.sees[n.name]; older != nil && older != n {
 		w.unlink(peer, older)
 	}
@@ -461,7 +461,7 @@ func (w *world) introduce(a, b *beam) {
 	}
 	there, _ := w.canConnect(a, b)
 	back, took := w.canConnect(b, a)
-	isStrict := !a.lenient || !b.lenient
+	isStrict := !a.nonStrict || !b.nonStrict
 	switch {
 	case (there || back) && (!isStrict || a.inbound+b.inbound == ""):
 		w.link(a, b)

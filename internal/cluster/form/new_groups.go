@@ -21,9 +21,9 @@ func (n *node) wasInCluster() bool {
 
 // noteNewness sets g.isNew, and records which of its members are part of a cluster.
 func (rules *Rules) noteNewness(g *group) {
-	outsiders := rules.outsidersWhere(g, (*node).mayBeMember)
-	peers := g.members.Or(outsiders)
-	areWaiting := outsiders.Empty()
+	nonMembers := rules.nonMembersWhere(g, (*node).mayBeMember)
+	peers := g.members.Or(nonMembers)
+	areWaiting := nonMembers.Empty()
 	for id := range g.members.All() {
 		n := rules.ids[id]
 		if n.sees.Overlaps(peers) {

@@ -2,19 +2,19 @@ package form
 
 import "gonode/internal/util/bitset"
 
-// This file handles guests: nodes that a member's global knows although no topology lists them, such as remote shells.
-// A join has to connect a guest to the other group too, or global disconnects it. But often nobody can dial a guest.
+// This file handles unlisted nodes, such as remote shells. A join has to connect such a node to the other group too, or global
+// disconnects it. But often nobody can dial it.
 //
-// The rule is that if a member can't dial a guest, the guest dials that member. Their pair is then retried and connected like
-// a pair of members. The local node can't reach the guest either, so a member of the guest's group relays its requests.
+// The rule is that if a member can't dial an unlisted node, that node dials the member. Their pair is then retried and connected like
+// a pair of members. The local node can't reach the node either, so a member of its group relays the requests.
 
-// isGuest reports whether no topology lists n.
-func (n *node) isGuest() bool { return n.Topology == "" && !n.Foreign }
+// isUnlisted reports whether no topology lists n.
+func (n *node) isUnlisted() bool { return n.Topology == "" && !n.Unformed }
 
-// relayTo returns the name of one of the members that is connected to n. It returns "" if there is none, or if n isn't a guest.
+// relayTo returns the name of one of the members that is connected to n. It returns "" if there is none, or if n is listed.
 func (rules *Rules) relayTo(n *node, members bitset.Set) string {
 	relay := rules.first(n.seenBy.And(members))
-	if !n.isGuest() || relay == nil {
+	if !n.isUnlisted() || relay == nil {
 		return ""
 	}
 	return relay.Name
@@ -22,18 +22,18 @@ func (rules *Rules) relayTo(n *node, members bitset.Set) string {
 
 // helpers are the members that may act for the local node in the attempts of a failed pair.
 type helpers struct {
-	forGuests  bitset.Set // may relay a guest's own attempts
-	forTargets bitset.Set // may relay questions to the target of a probe
+	forUnlisted bitset.Set // may relay an unlisted node's own attempts
+	forTargets  bitset.Set // may relay questions to the target of a probe
 }
 
 // helpersFor returns the helpers for the pairs between two groups.
 func helpersFor(smaller, larger *group) helpers {
 	members := smaller.members.Or(larger.members)
-	// Two outsiders are never probed, and are unlikely to connect if a member can't dial one of them, so that pair has to stay failed.
-	if !smaller.outsiders().Empty() && !larger.outsiders().Empty() {
+	// Two non-members are never probed, and are unlikely to connect if a member can't dial one of them, so that pair has to stay failed.
+	if !smaller.nonMembers().Empty() && !larger.nonMembers().Empty() {
 		return helpers{forTargets: members}
 	}
-	return helpers{forGuests: members, forTargets: members}
+	return helpers{forUnlisted: members, forTargets: members}
 }
 
 // relaysFor returns Probe.relays. Each node without a view gets one of the members as its relay. That is a random one, because a
