@@ -69,11 +69,12 @@ func (s *scenario) stillWaiting(names []string) []string {
 // awaitCluster follows gonode_events_standing.erl until n has joined.
 func (s *scenario) awaitCluster(n *beam) {
 	states := make(map[StandingState]bool)
-	mustLeave := false
+	mustLeave, lacksPeer := false, false
 	for _, rules := range s.rules {
 		standing := s.confirmedStanding(rules, n)
 		states[standing.State] = true
 		mustLeave = mustLeave || standing.State == StateWaiting && len(standing.Peers) > 0
+		lacksPeer = lacksPeer || slices.ContainsFunc(standing.Peers, func(name string) bool { return n.sees[name] == nil })
 	}
 	hasMember, hasAllPeersOfMembers := false, true
 	for _, peer := range n.sees {
@@ -82,7 +83,7 @@ func (s *scenario) awaitCluster(n *beam) {
 			hasAllPeersOfMembers = hasAllPeersOfMembers && !slices.ContainsFunc(peer.global(), func(m *beam) bool { return m != n && !n.isUp(m) })
 		}
 	}
-	mayGoOn := !states[StateWaiting] && (states[StateFirst] || states[StateJoined])
+	mayGoOn := !states[StateWaiting] && !lacksPeer && (states[StateFirst] || states[StateJoined])
 	if mayGoOn || hasMember && hasAllPeersOfMembers {
 		s.done = append(s.done, fmt.Sprint(s.now.Format("04:05.000 "), n.name, " boots with ", slices.Sorted(maps.Keys(n.sees))))
 		if !hasMember {

@@ -6,10 +6,10 @@
 %%          for every node that epmd has.
 %% Input:   Limit - the time for each step, in milliseconds
 %% Uses:    batches.erl - FlatMap
-%% Uses:    reach.erl - Within, Resolve, Find, Reach
+%% Uses:    reach.erl - Within, Resolve, ReachAndHold
 %% Result:  A list of await.Sighting.
 %% Cost:    One epmd query for each host, and one port check for each node that is registered there.
-%%          Without epmd, two port checks for each name.
+%%          Without epmd, one port check for each name.
 
 UsesEPMD = net_kernel:epmd_module() =:= erl_epmd
     andalso erl_epmd:listen_port_please(node, "") =:= {ok, 0},
@@ -43,16 +43,15 @@ CandidatesOn = fun({Host, Names}) ->
     [NodeOf(Name, Host) || Name <- Found]
 end,
 
-%% A proxy accepts a connection for a node that isn't running, and then closes it. A node waits.
-HangsUp = fun(Node) ->
-    {found, _, Family, Address, Port} = Find(Node, [Limit]),
-    {ok, Socket} = gen_tcp:connect(Address, Port, [Family, {active, false}]),
-    gen_tcp:recv(Socket, 0) =:= {error, closed}
+%% Without epmd, only the port shows that a node runs, and a proxy may have accepted the connection.
+Hold = case UsesEPMD of
+    true -> 0;
+    false -> Limit div 4
 end,
 
 Sight = fun(Node) ->
-    Responds = case Reach(Node, [Limit]) of
-        ok -> UsesEPMD orelse Within(Limit div 4, fun() -> HangsUp(Node) end) =/= true;
+    Responds = case ReachAndHold(Node, [Limit], Hold) of
+        ok -> true;
         {socket, Reason} -> error(Reason);
         {_Step, _Reason} -> false
     end,
