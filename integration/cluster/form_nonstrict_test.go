@@ -10,16 +10,16 @@ import (
 	"gonode/integration/needs"
 )
 
-// lenient turns prevent_overlapping_partitions off, and gives connection attempts more time than the tests need.
-func lenient(o *beam.Options) {
+// nonStrict turns prevent_overlapping_partitions off, and gives connection attempts more time than the tests need.
+func nonStrict(o *beam.Options) {
 	o.Args = slices.Concat(o.Args, []string{"-kernel", "prevent_overlapping_partitions", "false", "-kernel", "net_setuptime", "60"})
 }
 
 // A new node's packets to one member are dropped for a while, so it joins without that member. It still learns the member's names.
-func TestLenientNodeJoinsWithoutBlockedMember(t *testing.T) {
+func TestNonStrictNodeJoinsWithoutBlockedMember(t *testing.T) {
 	eachReleaseOnHosts(t, needs.Erlang(t), func(t *testing.T, on network) {
 		h := newFormHosts(t, on, 3, 3, func(h *formHosts) string {
-			h.change = lenient
+			h.change = nonStrict
 			return ""
 		})
 		start := h.stopLast()
