@@ -1,0 +1,145 @@
+package etf
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// encoding/json silently ignores the keys that it doesn't know. This file keeps FromJSON from losing data in that way.
+
+// matchKeys prepares the result of Plain for being stored in a value of type t by encoding/json. It renames the keys that are the
+// usual names of fields, and returns an error if data would be lost.
+func matchKeys(value any, t reflect.Type) error {
+	if readsJSON(t) {
+		return nil
+	}
+	list, _ := value.([]any)
+	object, isObject := value.(map[string]any)
+	switch t.Kind() {
+	case reflect.Pointer:
+		return matchKeys(value, t.Elem())
+	case reflect.Slice, reflect.Array:
+		for i, element := range list {
+			if err := matchKeys(element, t.Elem()); err != nil {
+				return withPath(err, index(i))
+			}
+		}
+	case reflect.Map:
+		for key, element := range object {
+			if err := matchKeys(element, t.Elem()); err != nil {
+				return withPath(err, index(key))
+			}
+		}
+	case reflect.Struct:
+		if isObject {
+			return matchFields(object, t)
+		}
+	}
+	return nil
+}
+
+// matchFields implements matchKeys for the struct t.
+func matchFields(object map[string]any, t reflect.Type) error {
+	fields := jsonFieldsOf(t, nil)
+	var unknown []string
+	for _, key := range slices.Sorted(maps.Keys(object)) {
+		value := object[key]
+		i := slices.IndexFunc(fields, func(f jsonField) bool { return f.name != "" && strings.EqualFold(f.name, key) })
+		if i < 0 {
+			i = slices.IndexFunc(fields, func(f jsonField) bool { return f.canTake(key, object) })
+			if i < 0 {
+				unknown = append(unknown, key)
+				continue
+			}
+			delete(object, key)
+			object[fields[i].name] = value
+		}
+		fields[i].isExplained = true
+		if err := matchKeys(value, fields[i].typ); err != nil {
+			return withPath(err, key)
+		}
+	}
+	lacksField := slices.ContainsFunc(fields, func(f jsonField) bool { return !f.isExplained })
+	if len(unknown) == 0 || !lacksField || !hasOwnJSON(t) {
+		return nil
+	}
+	return checkUnknownKeys(object, unknown, t)
+}
+
+// checkUnknownKeys returns an error if a key that sets no field of the struct t carries data of its own. A key that MarshalJSON
+// computes from the others doesn't, and neither does one that only an Erlang node sends.
+func checkUnknownKeys(object map[string]any, unknown []string, t reflect.Type) error {
+	v := reflect.New(t).Elem()
+	if err := unmarshalPlain(object, v); err != nil {
+		return err
+	}
+	written, _ := jsonOf(v) // if the method fails, it writes no key
+	again, _ := written.(map[string]any)
+	hasOnlyUnknown := len(unknown) == len(object)
+	for _, key := range unknown {
+		value, isWritten := again[key]
+		if !isWritten && !hasOnlyUnknown {
+			continue
+		}
+		if !isSameJSON(value, object[key]) {
+			return valueErrorf("%v has no field for the key %q of its JSON; tag a field json:%[2]q, or add an UnmarshalJSON method", t, key)
+		}
+	}
+	return nil
+}
+
+// isSameJSON reports whether two values have the same JSON, apart from how numbers are written.
+func isSameJSON(a, b any) bool {
+	normalize := func(value any) (normal any) {
+		text, _ := json.Marshal(value) // unmarshalPlain or jsonOf has already encoded it
+		_ = json.Unmarshal(text, &normal)
+		return normal
+	}
+	return reflect.DeepEqual(normalize(a), normalize(b))
+}
+
+// A jsonField is a field whose data a MarshalJSON method may write.
+type jsonField struct {
+	name      string // the key from which encoding/json sets it; empty if it is unexported or tagged json:"-"
+	usualName string // its key in a term; empty if name is
+	typ       reflect.Type
+
+	isExplained bool // the object has its key, or its tag allows the key to be omitted
+}
+
+// canTake reports whether key is the usual name of the field, and the object doesn't have its JSON name too.
+func (f jsonField) canTake(key string, object map[string]any) bool {
+	_, hasName := object[f.name]
+	return f.name != "" && f.usualName == key && !hasName
+}
+
+// jsonFieldsOf returns the fields of the struct t, followed by those of its embedded structs. outer lists the structs that embed t.
+func jsonFieldsOf(t reflect.Type, outer []reflect.Type) []jsonField {
+	if slices.Contains(outer, t) {
+		return nil
+	}
+	var own, promoted []jsonField
+	for f := range t.Fields() {
+		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
+		usualName, _, _ := strings.Cut(f.Tag.Get("etf"), ",")
+		switch {
+		case f.Name == "_", isLock(f.Type), isPrivate(f):
+		case f.Anonymous && name == "" && structOf(f.Type) != nil:
+			promoted = append(promoted, jsonFieldsOf(structOf(f.Type), append(outer, t))...)
+		case !f.IsExported(), f.Tag.Get("json") == "-":
+			own = append(own, jsonField{typ: f.Type})
+		default:
+			own = append(own, jsonField{
+				name:        cmp.Or(name, f.Name),
+				usualName:   cmp.Or(usualName, snakeCase(f.Name)),
+				typ:         f.Type,
+				isExplained: strings.Contains(options, "omitempty") || strings.Contains(options, "omitzero"),
+			})
+		}
+	}
+	return append(own, promoted...)
+}
