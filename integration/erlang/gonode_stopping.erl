@@ -1,12 +1,16 @@
 %% Applications that stop in the same order as those of RabbitMQ, and functions that follow gonode's watcher (watch.erl).
 -module(gonode_stopping).
--export([run/0, watcher/1, await_next_watcher/1]).
+-export([run/0, run_plugin/0, watcher/1, await_next_watcher/1, await_ending_watcher/0, spin/1]).
 -export([start/2, prep_stop/1, stop/1, init/1]).
 
 %% run() starts four permanent applications, whose supervisors have the same names. The last one to stop takes a second,
 %% which lets the watcher reply on a busy machine.
 -spec run() -> ok.
 run() -> lists:foreach(fun run/1, [{library, 1000}, {listeners, 0}, {broker, 0}, {plugin, 0}]).
+
+%% run_plugin() starts only one application, which stops at once.
+-spec run_plugin() -> ok.
+run_plugin() -> run({plugin, 0}).
 
 run({App, _StopTime} = Argument) ->
     ok = application:load({application, App, [{mod, {?MODULE, Argument}}]}),
@@ -27,6 +31,15 @@ await_next_watcher(Old) ->
     Find = fun() -> [P || P <- element(2, process_info(whereis(kernel_safe_sup), monitored_by)), P =/= Old, is_query(P)] end,
     true = gonode_test:wait(fun() -> Find() =/= [] end),
     hd(Find()).
+
+%% await_ending_watcher() waits until ending.erl is running.
+-spec await_ending_watcher() -> true.
+await_ending_watcher() ->
+    true = gonode_test:wait(fun() -> lists:any(fun is_query/1, element(2, process_info(whereis(kernel_refc), monitored_by))) end).
+
+%% spin(Count) starts processes that keep the node busy until it exits.
+-spec spin(pos_integer()) -> ok.
+spin(Count) -> lists:foreach(fun(_) -> spawn(fun Spin() -> erlang:monotonic_time(), Spin() end) end, lists:seq(1, Count)).
 
 is_query(P) -> is_pid(P) andalso node(P) =:= node() andalso proc_lib:translate_initial_call(P) =:= {gonode, query, 0}.
 

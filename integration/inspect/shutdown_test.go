@@ -109,9 +109,31 @@ func TestErrorsAreCountedOnFailedNodeThatHangs(t *testing.T) {
 	})
 }
 
+// On a busy node, an application takes so long to exit that watch.erl has returned before the node shuts down.
+func TestEndingOfBusyNode(t *testing.T) {
+	needs.Long(t)
+	for want, stop := range map[health.Ending]string{health.GaveUp: "exit(whereis(plugin), kill)", health.Stopped: "init:stop()"} {
+		t.Run(string(want), func(t *testing.T) {
+			harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
+				shop := c.Beam("shop", func(o *beam.Options) { o.Args = append(o.Args, "+S", "1:1") })
+				s := surveyNode(c, shop, "gonode_stopping:run_plugin()")
+				harness.Eval(t, shop, "ok", `gonode_stopping:watcher(plugin),
+					gonode_stopping:await_ending_watcher(),
+					spawn(fun() -> gonode_stopping:spin(200), %s end), ok`, stop)
+				require.Equal(t, want, awaitEnding(t, s))
+			})
+		})
+	}
+}
+
 // surveyStoppingNode starts the applications of gonode_stopping.erl on shop, and surveys it until the test ends.
 func surveyStoppingNode(c *harness.Cluster, shop *beam.Node) *survey.Survey {
-	harness.Eval(c.T, shop, "ok", "gonode_stopping:run()")
+	return surveyNode(c, shop, "gonode_stopping:run()")
+}
+
+// surveyNode evaluates setup on shop, and surveys it until the test ends.
+func surveyNode(c *harness.Cluster, shop *beam.Node, setup string) *survey.Survey {
+	harness.Eval(c.T, shop, "ok", "%s", setup)
 	look := c.GoNode("look", harness.Quietly, func(cfg *node.Config) { cfg.Hidden = true })
 	require.NoError(c.T, look.Connect(harness.Context(c.T), "shop@127.0.0.1"))
 	s := survey.New(survey.Config{Node: look})

@@ -179,7 +179,7 @@ func TestExpensiveJobsDoNotRunOnHealthyNode(t *testing.T) {
 	}
 	s.mu.Unlock()
 	s.running.Wait()
-	require.Equal(t, []bool{true, true, true, false, false, false, true}, running, "watch, scan, sample, restarts, owners, Go, shutdown")
+	require.Equal(t, []bool{true, true, true, false, false, false, true, true}, running, "watch, scan, sample, restarts, owners, Go, shutdown, ending")
 }
 
 // A connection would halt the node.
