@@ -51,6 +51,13 @@ func (f erlFlags) useTLS() bool {
 	return hasOptions || strings.Contains(protocol, "tls")
 }
 
+// checksCertificates reports whether a node with these flags compares certificates with its allow list. With kernel TLS, it
+// no longer has them at that point.
+func (f erlFlags) checksCertificates() bool {
+	options := strings.Join(f["-ssl_dist_opt"], " ")
+	return f.useTLS() && !strings.Contains(options, "server_ktls true")
+}
+
 // checkOwnTLS isolates a node whose own options file would make an Erlang node refuse all peers. Like that node, it still
 // starts. Other errors in the file fail the start.
 func checkOwnTLS(cfg *node.Config) {
