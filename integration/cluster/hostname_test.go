@@ -78,7 +78,24 @@ func TestFormsClusterOnMachineWithLocalDomain(t *testing.T) {
 	})
 }
 
-// Debian's hosts file maps the machine's name to 127.0.1.1.
+// Debian's hosts file maps the machine's name to 127.0.1.1. The namespace has no network yet.
+func TestMachineNameListensOnAllInterfaces(t *testing.T) {
+	needs.Hosts(t)
+	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+		hosts := filepath.Join(t.TempDir(), "hosts")
+		require.NoError(t, os.WriteFile(hosts, []byte("127.0.0.1 localhost box.test\n127.0.1.1 box.example.org box\n"), 0o644))
+		const all, local = `(\[::\]|0\.0\.0\.0):`, `127\.0\.`
+		for host, want := range map[string]string{"box": all, "box.example.org": all, "box.test": local, "localhost": local, "127.0.1.1": local} {
+			p := c.Shell("exec unshare --map-root-user --mount --uts --net sh -ec 'hostname box; ip link set lo up; mount --bind " + hosts +
+				" /etc/hosts; exec gonode run --epmd embedded --name go@" + host + "'")
+			harness.Eventually(t, "the node has started", func() bool { return strings.Contains(p.Stderr.String(), "node started") })
+			p.Stop(syscall.SIGTERM)
+			require.Regexp(t, `node started.*address=`+want, p.Stderr.String(), host)
+		}
+	})
+}
+
+// web1 is an alias, and not this machine's name.
 func TestNodeSaysIfItsHostNameMakesItLocal(t *testing.T) {
 	needs.Hosts(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {

@@ -52,7 +52,7 @@ func (d *Doctor) hostname(ctx context.Context) Finding {
 	case d.isSelfRemote() && !slices.ContainsFunc(addresses, notLoopback):
 		return Finding{Level: LevelWarn, Check: check, Cause: causeHostLoopback,
 			Text: fmt.Sprintf(
-				"the host name %s resolves to %s: nodes with this name can't be reached from other hosts", name,
+				"the host name %s resolves to %s here, so other hosts need its real address from DNS or their own /etc/hosts", name,
 				strings.Join(addresses, " "),
 			),
 			Fix: "map the host name to its real address in /etc/hosts (Debian maps it to 127.0.1.1)"}

@@ -91,3 +91,18 @@ func TestLongNameFallsBackOnlyIfDNSDoesNotHaveIt(t *testing.T) {
 		})
 	}
 }
+
+func TestIsMachineName(t *testing.T) {
+	resolvConf := filepath.Join(t.TempDir(), "resolv.conf")
+	require.NoError(t, os.WriteFile(resolvConf, []byte("domain lan\n"), 0o600))
+	canonical := func(context.Context, string) (string, error) { return "box.example.org.", nil }
+	r := &Resolver{machine: "box", resolvConf: resolvConf, canonical: canonical}
+	for host, want := range map[string]bool{
+		"box": true, "BOX": true, "box.lan": true, "box.example.org": true,
+		"box.test": false, "box.localhost": false, "localhost": false, "app.lan": false,
+	} {
+		require.Equal(t, want, r.IsMachineName(t.Context(), host), host)
+	}
+	r = &Resolver{machine: "localhost.localdomain"}
+	require.False(t, r.IsMachineName(t.Context(), "localhost.localdomain"))
+}
