@@ -127,7 +127,9 @@ func startsTLSRecord(twoBytes uint32) bool {
 	return twoBytes == handshake<<8|version || twoBytes == alert<<8|version
 }
 
-const tlsHint = "the peer probably doesn't use TLS: use TLS on both nodes, or on neither"
+// tlsHint explains a peer that doesn't respond to a TLS handshake. A node without TLS waits for the rest of a packet, and one with
+// TLS may wait for its own boot, as OTP 23 does during sync_nodes_optional.
+const tlsHint = "the peer may still be booting; if not, it probably doesn't use TLS: use TLS on both nodes, or on neither"
 
 // TLS performs the TLS handshake on conn, which precedes the distribution handshake. The peer argument is the
 // peer's name or address, for use in errors. If timeout is zero, 7 seconds is used.

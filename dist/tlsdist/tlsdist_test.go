@@ -210,6 +210,7 @@ func TestParsesErlangOptionsFile(t *testing.T) {
 		{`[{peer, []}]`, "want [{server, ["},
 		{`[{server, [{buffer, 65536}, {nodelay, true}, {raw, 6, 4, <<1>>}, {ip, {10, 0, 0, 1}}]}]`, "options not supported: ip of server (line 1):"},
 		{`[{server, [inet6]}]`, "options not supported: inet6 of server"},
+		{"[\x00]\x00.\x00", "as in UTF-16"},
 		{`[{server, [{srp_identity, x}, {depth, 1}]}, {client, [{ktls, true}]}]`, "options not supported: srp_identity of server (line 1), ktls of client (line 1)"},
 		{`[{client, [{verify, yes}]}]`, "want verify_peer or verify_none"},
 		{`[{client, [{versions, [sslv3]}]}]`, "unknown version sslv3"},

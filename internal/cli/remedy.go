@@ -58,7 +58,8 @@ func (a *App) remedy(err error, general string) string {
 	case onlyPeerUsesTLS(err) && a.hasFlag("tls-optfile"):
 		return "the other node uses TLS: pass its ssl_dist_optfile with --tls-optfile"
 	case peerMayLackTLS(err) && a.hasFlag("tls-optfile"):
-		return "the other node doesn't seem to use TLS: omit --tls-optfile and --tls-cert, or start that node with -proto_dist inet_tls"
+		return "the other node is still booting, or doesn't use TLS: in that case, omit --tls-optfile and --tls-cert, " +
+			"or start that node with -proto_dist inet_tls"
 	}
 	failed, ok := errors.AsType[*node.ConnectError](err)
 	if !ok {

@@ -23,7 +23,7 @@ func TestRemedyFollowsFromCause(t *testing.T) {
 		"the peer uses TLS": {err: &handshake.Error{Kind: handshake.ErrTLS, PeerUsesTLS: true}, want: "with --tls-optfile"},
 		"the peer doesn't":  {err: &handshake.Error{Kind: handshake.ErrTLS}, want: "omit --tls-optfile"},
 		"hangup during TLS": {err: &handshake.Error{Kind: handshake.ErrHangup, Step: handshake.StepTLS}, want: "omit --tls-optfile"},
-		"timeout in TLS":    {err: &handshake.Error{Kind: handshake.ErrTimeout, Step: handshake.StepTLS}, want: "omit --tls-optfile"},
+		"timeout in TLS":    {err: &handshake.Error{Kind: handshake.ErrTimeout, Step: handshake.StepTLS}, want: "still booting, or doesn't use TLS: in that case, omit --tls-optfile"},
 		"another hangup":    {err: &handshake.Error{Kind: handshake.ErrHangup, Hint: "see its log"}, want: "see its log"},
 		"mixed names":       {err: dist.CompareNames("a@h", "b@127.0.0.1"), want: "use --name a@127.0.0.1"},
 	} {

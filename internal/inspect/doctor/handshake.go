@@ -92,7 +92,7 @@ func (d *Doctor) refused(ctx context.Context, target, address string, err error)
 			"use --tls-optfile with its -ssl_dist_optfile, or --tls-ca and --tls-cert")
 	case errors.Is(err, handshake.ErrTimeout):
 		return fail(causeHangs, "the node accepts the connection but doesn't respond",
-			"the node may be stopped (SIGSTOP) or overloaded, or it isn't an Erlang node")
+			"the node may be booting, stopped (SIGSTOP) or overloaded, or it isn't an Erlang node")
 	case errors.Is(err, handshake.ErrMalformed), errors.Is(err, handshake.ErrHangup):
 		return fail(causeNotErlang, err.Error(), "check which program listens there: "+e.Hint)
 	}

@@ -32,3 +32,12 @@ func TestCookieFiles(t *testing.T) {
 	require.Equal(t, filepath.Join(home, ".erlang.cookie"), CookieFiles()[0])
 	require.Len(t, CookieFiles(), 2)
 }
+
+func TestCookieInUTF16WithoutMarkNamesTheEncoding(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "cookie")
+	for _, text := range []string{"a\x00b\x00\r\x00\n\x00", "\x00a\x00b"} {
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+		_, err := ReadCookie(path, 100)
+		require.ErrorContains(t, err, "as in UTF-16")
+	}
+}

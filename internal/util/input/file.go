@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"golang.org/x/text/encoding/unicode"
@@ -46,6 +47,9 @@ func Decode(data []byte) (string, error) {
 
 // NotUTF8 is the problem of a file in another encoding.
 const NotUTF8 = "the text is not UTF-8: save the file as UTF-8"
+
+// ErrNUL is the error for a text file with a NUL byte, which is usually UTF-16 without a byte-order mark.
+var ErrNUL = errors.New("there are NUL bytes, as in UTF-16, so " + NotUTF8)
 
 // Key converts the contents of a key file to UTF-8 if they start with a byte-order mark, and removes that mark. Other contents
 // stay as they are, so keys may be binary.
@@ -106,5 +110,8 @@ var oneLine = lazy.Regexp(`^([^\r\n\t]*)[\r\n\t]\s*$`)
 // ending, but keeps spaces before it.
 func ReadCookie(path string, limit int) (string, error) {
 	data, err := ReadKey(path, limit)
+	if err == nil && slices.Contains(data, 0) {
+		return "", fmt.Errorf("%s: %w", path, ErrNUL)
+	}
 	return oneLine().ReplaceAllString(string(data), "$1"), err
 }
