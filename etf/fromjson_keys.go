@@ -63,7 +63,7 @@ func matchFields(object map[string]any, t reflect.Type) error {
 			return withPath(err, key)
 		}
 	}
-	lacksField := slices.ContainsFunc(fields, func(f jsonField) bool { return !f.isExplained })
+	lacksField := slices.ContainsFunc(fields, func(f jsonField) bool { return f.mayHaveKeyAmong(unknown) })
 	if len(unknown) == 0 || !lacksField || !hasOwnJSON(t) {
 		return nil
 	}
@@ -105,7 +105,7 @@ func isSameJSON(a, b any) bool {
 // A jsonField is a field whose data a MarshalJSON method may write.
 type jsonField struct {
 	name      string // the key from which encoding/json sets it; empty if it is unexported or tagged json:"-"
-	usualName string // its key in a term; empty if name is
+	usualName string // its key in a term; empty if it is unexported
 	typ       reflect.Type
 
 	isExplained bool // the object has its key, or its tag allows the key to be omitted
@@ -115,6 +115,15 @@ type jsonField struct {
 func (f jsonField) canTake(key string, object map[string]any) bool {
 	_, hasName := object[f.name]
 	return f.name != "" && f.usualName == key && !hasName
+}
+
+// mayHaveKeyAmong reports whether MarshalJSON may have written the field under one of the keys. A field that is tagged json:"-" is
+// meant to stay behind, unless a key has its name.
+func (f jsonField) mayHaveKeyAmong(keys []string) bool {
+	if isHidden := f.name == "" && f.usualName != ""; isHidden {
+		return slices.ContainsFunc(keys, func(key string) bool { return snakeCase(key) == f.usualName })
+	}
+	return !f.isExplained
 }
 
 // jsonFieldsOf returns the fields of the struct t, followed by those of its embedded structs. outer lists the structs that embed t.
@@ -130,8 +139,10 @@ func jsonFieldsOf(t reflect.Type, outer []reflect.Type) []jsonField {
 		case f.Name == "_", isLock(f.Type), isPrivate(f):
 		case f.Anonymous && name == "" && structOf(f.Type) != nil:
 			promoted = append(promoted, jsonFieldsOf(structOf(f.Type), append(outer, t))...)
-		case !f.IsExported(), f.Tag.Get("json") == "-":
-			own = append(own, jsonField{typ: f.Type})
+		case !f.IsExported():
+			own = append(own, jsonField{})
+		case f.Tag.Get("json") == "-":
+			own = append(own, jsonField{usualName: snakeCase(f.Name)})
 		default:
 			own = append(own, jsonField{
 				name:        cmp.Or(name, f.Name),
