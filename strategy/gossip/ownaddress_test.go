@@ -66,7 +66,7 @@ func (h *fakeHost) lookup(ctx context.Context, _, _ string) ([]netip.Addr, error
 func (h *fakeHost) uses(all ...iface) string {
 	for range 60 {
 		h.own.update(all)
-		time.Sleep(time.Second)
+		synctest.Sleep(time.Second)
 	}
 	_ = h.limitToOwnNetwork(all, net.FlagMulticast)
 	_ = choose(all, h.wanted, net.FlagMulticast)
