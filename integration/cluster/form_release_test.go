@@ -26,9 +26,7 @@ const shopProject = `defmodule Shop.MixProject do
   def application, do: [mod: {Shop.Application, []}, extra_applications: [:mnesia]]
 end`
 
-const shopApplication = `defmodule Shop.Application do
-  use Application
-  %s
+const shopModules = `defmodule Shop do
   def order, do: :mnesia.activity(:sync_transaction, fn -> :mnesia.write({:orders, make_ref(), node()}) end)
 
   def state do
@@ -52,7 +50,7 @@ func buildShop(c *harness.Cluster) string {
 	require.Contains(t, examples[1], `"/data/`)
 	for name, text := range map[string]string{
 		"mix.exs":            fmt.Sprintf(shopProject, root),
-		"lib/shop.ex":        fmt.Sprintf(shopApplication, examples[0]),
+		"lib/shop.ex":        examples[0] + shopModules,
 		"config/runtime.exs": "import Config\n" + strings.Replace(examples[1], "/data", t.TempDir(), 1),
 	} {
 		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700))
@@ -142,7 +140,7 @@ func (s *shops) requireOneOfEach() int {
 		s.awaitCall(host, "init get_status", "{started,started}")
 	}
 	for host := range s.running {
-		states = append(states, s.awaitCall(host, "Elixir.Shop.Application state", "billing on shop@"))
+		states = append(states, s.awaitCall(host, "Elixir.Shop state", "billing on shop@"))
 	}
 	for host, p := range s.running {
 		if strings.Contains(p.Stdout.String(), "singleton started") {
@@ -154,7 +152,7 @@ func (s *shops) requireOneOfEach() int {
 	s.database = cmp.Or(s.database, regexp.MustCompile(`database \d+`).FindString(states[0]))
 	require.Contains(s.t, states[0], fmt.Sprintf("%s, %d orders, billing on shop@%s", s.database, s.orders, s.address(singletons[0])))
 
-	s.awaitCall(singletons[0], "Elixir.Shop.Application order", "ok")
+	s.awaitCall(singletons[0], "Elixir.Shop order", "ok")
 	s.orders++
 	return singletons[0]
 }
