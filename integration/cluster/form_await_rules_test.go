@@ -152,3 +152,22 @@ func TestBlockedNodeLetsItsPeersJoinMember(t *testing.T) {
 		requireSteady(t, []*beam.Node{member})
 	})
 }
+
+// A new worker runs the application without waiting. It doesn't pass for the cluster while the only member is paused.
+func TestWorkerDoesNotPassForPausedMember(t *testing.T) {
+	harness.NewestRelease(t, func(t *testing.T, cluster *harness.Cluster) {
+		c := newAwaiting(cluster)
+		c.GoNode("go", harness.Quietly, forming(named("member", "worker", "new")...))
+		member := c.start("member", "#{basename => go}")
+		harness.Eval(t, member, "ok", "gonode_booter:await(shop, infinity)")
+		harness.Eval(t, member, "yes", "global:register_name(billing, spawn(timer, sleep, [infinity]))")
+		require.NoError(t, member.Stop())
+
+		harness.Eval(t, c.Beam("worker"), "ok", "gonode_booter:boot(shop, fun() -> ok end)")
+		b := c.start("new", "#{basename => go}")
+		harness.EvalWithin(t, b, "['worker@127.0.0.1']", "nodes()")
+		requireBootHoldup(t, b, "shop", "{waiting_for,['member@127.0.0.1']}")
+		require.NoError(t, member.Cont())
+		harness.Eval(t, b, "[billing]", "ok = gonode_booter:await(shop, infinity), global:registered_names()")
+	})
+}

@@ -46,32 +46,31 @@ check(GoNodes, Application, Expect) ->
         {joined, Peers, Silent} when Application =:= undefined ->
             {connected, Peers, Silent}; % without an application, any member counts
         {State, Peers, Silent} = Response ->
-            case stages(Application, common(Peers, nodes())) of
+            case all_stages(Application, common(Peers, nodes())) of
                 {[], Waiting} when State =:= first -> start(Response, Waiting, Expect);
                 {[], Waiting} -> start(ask_if_first(GoNodes, Response), Waiting, Expect);
                 {_Members, _Waiting} -> {connected, Peers, Silent}
             end;
-        Holdup ->
-            case stages(Application, common(known(), nodes())) of
-                {[], _Waiting} -> Holdup;
-                {Members, _Waiting} -> join(Members, Holdup)
-            end
+        {certain, Holdup} -> % a peer that has never waited may be a mere worker
+            join(split(recorded_stages(Application, common(known(), nodes()))), Holdup);
+        {uncertain, Holdup} ->
+            join(all_stages(Application, common(known(), nodes())), Holdup)
     end.
 
 %% This node has joined only other applications, so its own may be running elsewhere.
 ask_if_first(GoNodes, Joined) ->
     case ask_go_nodes(GoNodes, await_first, []) of
-        no_forming_node -> Joined;
+        {uncertain, no_forming_node} -> Joined;
         Response -> Response
     end.
 
 %% Returns the standing of a node that would start a cluster with the nodes that are waiting.
 start({_State, Peers, Silent}, Waiting, Expect) when length(Waiting) >= Expect -> {connected, Peers, Silent};
 start({_State, _Peers, _Silent}, Waiting, _Expect) -> {too_few_nodes, Waiting};
-start(Holdup, _Waiting, _Expect) -> Holdup.
+start({_Certainty, Holdup}, _Waiting, _Expect) -> Holdup.
 
 %% This node has joined the members once it is connected to all nodes that they are.
-join(Members, Holdup) ->
+join({Members, _Waiting}, Holdup) ->
     Known = results(Members, gen_server, call, [global_name_server, get_known]),
     Cluster = union([[Member | Nodes] || {Member, Nodes} <- Known]) -- [node()],
     case {Cluster -- nodes(), Holdup} of
@@ -90,12 +89,12 @@ ask_go_nodes(GoNodes, Function, Args) ->
     Responses = [Response || {_GoNode, {ok, {_, _, _} = Response}} <- Results],
     Unsure = lists:flatmap(fun doubts/1, Results),
     case [combine(State, Responses) || State <- [waiting, joined, first]] of
-        [{[], Holdups}, _, _] -> {waiting_for, Holdups};
-        [{_ToLeave, Holdups}, _, _] -> {leave, {waiting_for, Holdups}};
+        [{[], Holdups}, _, _] -> {certain, {waiting_for, Holdups}};
+        [{_ToLeave, Holdups}, _, _] -> {certain, {leave, {waiting_for, Holdups}}};
         [none, {Peers, Silent}, _] -> {joined, Peers, Silent};
         [none, none, {Peers, Silent}] -> {first, Peers, Silent};
-        [none, none, none] when Unsure =/= [] -> {waiting_for, lists:usort(Unsure)};
-        [none, none, none] -> no_forming_node
+        [none, none, none] when Unsure =/= [] -> {uncertain, {waiting_for, lists:usort(Unsure)}};
+        [none, none, none] -> {uncertain, no_forming_node}
     end.
 
 combine(State, Responses) ->
@@ -111,16 +110,19 @@ doubts(_Result) -> [].
 
 %%% Peers
 
-%% Returns the nodes among this one and its peers on which the application is a member of the
-%% cluster, and those on which it is waiting. A node that is shutting down may still have the
-%% singleton, but can't pass on its state.
-stages(Application, Peers) ->
-    Stages = results([node() | Peers], persistent_term, get, [?STAGE(Application), none]),
-    Unrecorded = [Node || {Node, none} <- Stages],
-    All = Stages ++ stages_without_record(Application, Unrecorded),
-    Statuses = results([Node || {Node, joined} <- All], init, get_status, []),
+all_stages(Application, Peers) ->
+    Recorded = recorded_stages(Application, Peers),
+    split(Recorded ++ stages_without_record(Application, [Node || {Node, none} <- Recorded])).
+
+recorded_stages(Application, Peers) ->
+    results([node() | Peers], persistent_term, get, [?STAGE(Application), none]).
+
+%% Returns the nodes on which the application is a member of the cluster, and those on which it is
+%% waiting. A node that is shutting down may still have the singleton, but can't pass on its state.
+split(Stages) ->
+    Statuses = results([Node || {Node, joined} <- Stages], init, get_status, []),
     {[Node || {Node, {Status, _}} <- Statuses, Status =/= stopping],
-     lists:sort([Node || {Node, waiting} <- All])}.
+     lists:sort([Node || {Node, waiting} <- Stages])}.
 
 %% In a first rollout, the members run the application without this call. It makes a node a member
 %% as soon as it has finished starting, unless that node is waiting.
