@@ -9,6 +9,7 @@ import (
 
 	"ergo.services/ergo/gen"
 
+	"gonode/internal/util/memory"
 	"gonode/node/internal/ergo"
 	"gonode/node/internal/process"
 )
@@ -20,22 +21,22 @@ import (
 // Like an Erlang process, a mailbox passes on the trace token (seq_trace) of the last message that it
 // received.
 //
-// A mailbox holds up to 256 MiB of unread messages (less if the memory limit is low). When it is full, messages are
-// dropped, logged and counted in [Stats], and callers receive {error, overloaded}. Down messages, and Exit
-// messages from links, are never dropped.
+// A mailbox holds up to 256 MiB of unread messages (less if the memory limit is low, or if the node's other queues
+// have used up the memory that they share with it). When it is full, messages are dropped, logged and counted in [Stats],
+// and callers receive {error, overloaded}. Down messages, and Exit messages from links, are never dropped.
 type Mailbox struct {
 	node  *Node
 	pid   gen.PID
 	ended chan struct{} // closed when the process has exited and its name is free
 
-	mu     sync.Mutex
-	items  []item
-	size   int           // total size of items
-	count  int64         // number of messages received
-	more   chan struct{} // closed and replaced when a message arrives
-	closed bool
-	reason error
-	trace  *process.Trace // trace token of the most recently received message
+	mu      sync.Mutex
+	items   []item
+	account memory.Account // total size of items
+	count   int64          // number of messages received
+	more    chan struct{}  // closed and replaced when a message arrives
+	closed  bool
+	reason  error
+	trace   *process.Trace // trace token of the most recently received message
 }
 
 // Message is a message received by a Mailbox.
@@ -92,7 +93,7 @@ const (
 // Mailbox starts a new mailbox and registers it under name, unless name is empty. If the name is already in
 // use, the error wraps gen.ErrTaken.
 func (n *Node) Mailbox(name string) (*Mailbox, error) {
-	m := &Mailbox{node: n, ended: make(chan struct{}), more: make(chan struct{})}
+	m := &Mailbox{node: n, ended: make(chan struct{}), more: make(chan struct{}), account: n.queues.Account(n.cfg.maxUnread)}
 	if _, err := n.ergo.Start(gen.Atom(name), mailboxTarget{m}, ergo.Decoded); err != nil {
 		return nil, fmt.Errorf("mailbox %s: %w", name, err)
 	}
@@ -127,7 +128,7 @@ func (m *Mailbox) Receive(ctx context.Context) (Message, error) {
 			first := m.items[0]
 			m.items[0] = item{}
 			m.items = m.items[1:]
-			m.size -= first.size
+			m.account.Add(-first.size)
 			m.trace = first.trace
 			m.mu.Unlock()
 			return first.Message, nil
@@ -203,23 +204,18 @@ func (m *Mailbox) put(msg Message, trace *process.Trace, always bool) error {
 	size := itemOverhead + process.SizeOf(term)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !always && !m.hasRoom(size) {
+	if !always && !m.account.Fits(size) {
 		return gen.ErrProcessMailboxFull
 	}
 	if m.closed {
 		return gen.ErrProcessTerminated
 	}
 	m.items = append(m.items, item{msg, size, trace})
-	m.size += size
+	m.account.Add(size)
 	m.count++
 	close(m.more)
 	m.more = make(chan struct{})
 	return nil
-}
-
-// hasRoom reports whether a message of the given size fits. An empty mailbox takes any size. The caller holds mu.
-func (m *Mailbox) hasRoom(size int) bool {
-	return len(m.items) == 0 || m.size+size <= m.node.cfg.maxUnread
 }
 
 // mailboxTarget receives the signals that are sent to a Mailbox.
@@ -249,7 +245,7 @@ func (t mailboxTarget) Exit(e process.Exit) error {
 func (t mailboxTarget) Inspect(in *process.Inbound) {
 	t.box.mu.Lock()
 	waiting := len(t.box.items)
-	size := t.box.size
+	size := t.box.account.Size()
 	received := t.box.count
 	t.box.mu.Unlock()
 	in.Post(map[string]string{
@@ -266,6 +262,7 @@ func (t mailboxTarget) Ended(reason error) {
 	m.closed = true
 	m.reason = reason
 	m.items = nil
+	m.account.Set(0)
 	close(m.more)
 	close(m.ended)
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
@@ -50,4 +51,38 @@ func TestCastsBeyondTheMemoryLimitAreLoggedOnceForEachService(t *testing.T) {
 		require.InDelta(t, 230, castBurst(t, n, gen.Atom(service), 1000), 30, "the overhead of a cast counts")
 		require.Equal(t, 1, strings.Count(log.String(), `msg="messages dropped because a queue is full" process=`+service))
 	}
+}
+
+func TestStalledServicesAndMailboxesShareOneBudget(t *testing.T) {
+	t.Parallel()
+	const budget = 2 << 20
+	n := start(t, "a@127.0.0.1", freeport.Get(), func(cfg *Config) {
+		cfg.maxUnread = budget / 2
+		cfg.maxQueued = budget
+		cfg.Logger = slog.New(slog.DiscardHandler)
+	})
+	resume := make(chan struct{})
+	var boxes []*Mailbox
+	for i := range 4 {
+		service := fmt.Sprint("stalled", i)
+		require.NoError(t, ServeMethods(n, service, Methods{"add(row)": func([]byte) { <-resume }}))
+		box := mailbox(t, n, "")
+		boxes = append(boxes, box)
+		add := etf.Tuple{gen.Atom("add"), make([]byte, 4000)}
+		for range 300 {
+			require.NoError(t, n.Cast(t.Context(), gen.Atom(service), add))
+			require.NoError(t, n.Send(t.Context(), box.PID(), add))
+		}
+	}
+	require.Greater(t, n.queues.Used(), budget/2)
+	require.LessOrEqual(t, n.queues.Used(), budget)
+
+	require.NoError(t, ServeMethods(n, "healthy", Methods{"size(row)": func(row []byte) int { return len(row) }}, Workers(1)))
+	require.NoError(t, n.Call(testContext(t), gen.Atom("healthy"), etf.Tuple{gen.Atom("size"), make([]byte, budget)}, etf.OK(new(int))))
+
+	close(resume)
+	for _, box := range boxes {
+		box.Close()
+	}
+	require.Eventually(t, func() bool { return n.queues.Used() == 0 }, patience, patience/1000)
 }

@@ -96,9 +96,9 @@ func (ps *PubSub) push(f forward[etf.Raw]) (overflowed bool) {
 	if len(subscriptions) == 0 {
 		return false
 	}
-	m := newMessage(f.Topic, f.Message)
+	b := newBroadcast(newMessage(f.Topic, f.Message))
 	for s := range subscriptions {
-		if s.push(m) {
+		if s.push(b) {
 			overflowed = true
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/etf"
+	"gonode/internal/util/memory"
 	"gonode/node/internal/process"
 )
 
@@ -20,15 +21,20 @@ func (s blockedWriter) Write(text []byte) (int, error) { <-s; return len(text), 
 func TestConsoleQueueIsBounded(t *testing.T) {
 	put := etf.Tuple{gen.Atom("put_chars"), gen.Atom("unicode"), "x"}
 	large := etf.Tuple{gen.Atom("setopts"), make([]byte, maxQueueSize)}
+	message := func(request etf.Tuple) etf.Tuple {
+		return etf.Tuple{gen.Atom("io_request"), gen.PID{}, gen.Atom("x"), request}
+	}
 	for _, c := range []struct {
 		request etf.Tuple
+		budget  int
 		limit   int
-	}{{put, maxQueue}, {large, 1}} {
+	}{{put, 1 << 30, maxQueue}, {large, 1 << 30, 1}, {put, 15 * process.SizeOf(message(put)), 10}} {
 		synctest.Test(t, func(t *testing.T) {
 			output := make(blockedWriter)
-			console := &console{out: output}
+			budget := memory.NewBudget(c.budget)
+			console := &console{out: output, account: budget.Account(maxQueueSize)}
 			deliver := func(request etf.Tuple) error {
-				return console.Deliver(process.Message{Body: etf.Tuple{gen.Atom("io_request"), gen.PID{}, gen.Atom("x"), request}})
+				return console.Deliver(process.Message{Body: message(request)})
 			}
 			require.NoError(t, deliver(put))
 			synctest.Wait() // the first message is now blocked in Write
@@ -40,6 +46,7 @@ func TestConsoleQueueIsBounded(t *testing.T) {
 			synctest.Wait()
 			require.NoError(t, deliver(c.request))
 			synctest.Wait()
+			require.Zero(t, budget.Used())
 		})
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"ergo.services/ergo/gen"
 
 	"gonode/internal/otp/protected"
+	"gonode/internal/util/memory"
 	"gonode/node/internal/peers"
 	"gonode/node/internal/process"
 )
@@ -28,7 +29,8 @@ type Config struct {
 	Self     gen.PID // the pid of the node itself
 	MaxLocks int     // maximum number of locks that the processes of a peer may hold
 	Logger   *slog.Logger
-	Console  io.Writer // see node.Config; may be nil
+	Console  io.Writer      // see node.Config; may be nil
+	Queues   *memory.Budget // shared by the console's queue and the node's other queues
 
 	// Run runs an exported function if the caller has permission. It must always call done, even if the function calls
 	// runtime.Goexit.
@@ -49,7 +51,8 @@ type Kernel struct {
 
 // New returns a Kernel, and makes it the System of table.
 func New(table *process.Table, cfg Config) *Kernel {
-	k := &Kernel{cfg: cfg, table: table, console: &console{table: table, out: cfg.Console, logger: cfg.Logger}}
+	k := &Kernel{cfg: cfg, table: table}
+	k.console = &console{table: table, out: cfg.Console, logger: cfg.Logger, account: cfg.Queues.Account(maxQueueSize)}
 	k.names = map[gen.Atom]process.Target{
 		"":                         k.console,
 		loggerProxy:                k.console,

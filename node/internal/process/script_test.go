@@ -19,6 +19,7 @@ import (
 	"gonode/dist"
 	"gonode/etf"
 	"gonode/internal/testkit/scripttest"
+	"gonode/internal/util/memory"
 	"gonode/node/internal/kernel"
 	"gonode/node/internal/peers"
 	"gonode/node/internal/process"
@@ -80,7 +81,7 @@ func newWorld(t *testing.T) *world {
 	}
 	log := slog.New(slog.DiscardHandler)
 	w.table = process.New(process.Config{Node: w.pids["node"], Processes: worldProcesses{w}, MaxJobs: 1, Logger: log})
-	kernel.New(w.table, kernel.Config{Self: w.pids["node"], Run: w.runFunction, MaxLocks: 2, Logger: log, Console: w})
+	kernel.New(w.table, kernel.Config{Self: w.pids["node"], Run: w.runFunction, MaxLocks: 2, Logger: log, Console: w, Queues: memory.NewBudget(1 << 30)})
 	ps := peers.New(peers.Config{
 		Self: dist.Hello{Name: here, Flags: dist.Visible, Creation: 1}, MaxOpen: 4, Logger: log,
 		Processes: w,

@@ -3,6 +3,7 @@ package serve
 import (
 	"context"
 	"log/slog"
+	"math"
 	"runtime"
 	"slices"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"ergo.services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
+	"gonode/internal/util/memory"
 	"gonode/node/internal/process"
 )
 
@@ -20,6 +22,7 @@ import (
 func newRegistry(tb testing.TB) *Registry {
 	log := slog.New(slog.DiscardHandler)
 	return New(tb.Context(), Config{
+		Queues:    memory.NewBudget(math.MaxInt),
 		Logger:    log,
 		Processes: process.New(process.Config{Node: gen.PID{Node: "a@127.0.0.1"}, Logger: log}),
 		MaxBytes:  1 << 20,

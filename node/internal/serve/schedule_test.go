@@ -2,6 +2,7 @@ package serve
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/internal/testkit/scripttest"
+	"gonode/internal/util/memory"
 	"gonode/node/internal/peers"
 	"gonode/node/internal/process"
 )
@@ -36,7 +38,7 @@ func TestScheduleKeepsOrder(t *testing.T) {
 	for seed := range uint64(500) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		workers := 1 + 2*random.IntN(2)
-		s := newSchedule(workers, 1000, 1<<20)
+		s := newSchedule(workers, 1000, 1<<20, memory.NewBudget(math.MaxInt))
 		conns := []*peers.Conn{{}, {}}
 		unfinished := make(map[gen.PID][]*task) // by sender, in the order of arrival
 		var running, replying []*task
@@ -82,7 +84,11 @@ func TestScheduleKeepsOrder(t *testing.T) {
 // idle reports whether there are no blocked replies, and no running or queued tasks.
 func (s *schedule) idle() bool { return s.count(late) == 0 && len(s.lanes) == 0 }
 
+// scriptBudget is the node's budget for all queues, in bytes.
+const scriptBudget = 1_000_000
+
 type scheduleScript struct {
+	budget   *memory.Budget
 	schedule schedule
 	pool     *pool
 	tasks    map[string]*task
@@ -99,8 +105,15 @@ func (s *scheduleScript) run(words []string) (string, error) {
 	numbers = append(numbers, 0) // the size defaults to 0 if the command omits it
 	switch words[0] {
 	case "service":
-		s.schedule = newSchedule(numbers[0], numbers[1], numbers[2])
+		s.budget = memory.NewBudget(scriptBudget)
+		s.schedule = newSchedule(numbers[0], numbers[1], numbers[2], s.budget)
 		return "", nil
+	case "others": // the node's other queues take this many bytes
+		others := s.budget.Account(scriptBudget)
+		others.Add(numbers[0])
+		return "", nil
+	case "charged":
+		return fmt.Sprint(s.budget.Used()), nil
 	case "function": // "function W Q": later calls use W dedicated workers and a queue of Q; W = 0 selects the shared pool
 		s.pool = nil
 		if numbers[0] > 0 {
