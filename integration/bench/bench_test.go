@@ -41,6 +41,7 @@ func TestTablePrintsRatiosToBEAM(t *testing.T) {
 
 func TestEveryWorkloadRunsWithEveryPeer(t *testing.T) {
 	needs.Foreign(t)
+	needs.Elixir(t)
 	releases := needs.Erlang(t)
 	o := options{
 		release: releases[len(releases)-1],

@@ -83,11 +83,17 @@ func (w workload) runsWith(peer string) bool {
 
 // ways lists the transports that raiseWorkloads compare: the peer, and its label in the printed table.
 var ways = []struct{ peer, name string }{
+	{"client:go", "Elixir client"},
+	{"client2:go", "Elixir client, two servers"},
+	{"client:gotls", "Elixir client with TLS"},
 	{"service:go", "Go node, a service"},
 	{"service:godelay", "Go node, a service with `delay_send`"},
 	{"inline:go", "Go node, a service with `Inline`"},
 	{"service:gotls", "Go node, a service with TLS"},
 	{"go", "Go node, an exported function"},
+	{"client:also", "other version, Elixir client"},
+	{"client2:also", "other version, Elixir client, two servers"},
+	{"client:alsotls", "other version, Elixir client with TLS"},
 	{"service:also", "other version, a service"},
 	{"service:alsotls", "other version, a service with TLS"},
 	{"inline:also", "other version, a service with `Inline`"},
@@ -109,6 +115,10 @@ var ways = []struct{ peer, name string }{
 // comparisons lists the services whose throughput in raiseWorkloads is printed as a multiple of another node's. In each
 // comparison, either both nodes use delay_send or neither does.
 var comparisons = []struct{ row, way, base string }{
+	{"64 callers, 1 map", "client:go", "service:beam"},
+	{"64 callers, 1 map", "client:go", "service:c"},
+	{"64 callers, 1 map", "client2:go", "service:beam"},
+	{"64 callers, 1 map", "client2:go", "service:c"},
 	{"64 callers, 1 map", "service:go", "service:beam"},
 	{"64 callers, 1 map", "service:go", "service:c"},
 	{"64 callers, 1 map", "service:godelay", "service:cdelay"},
@@ -293,11 +303,7 @@ func printHead(out io.Writer, title string, columns []string) {
 
 // printByPeer writes a Markdown table with the throughput and the median CPU time of each transport.
 func (t *table) printByPeer(out io.Writer) {
-	var columns []string
-	for _, row := range t.rows {
-		columns = append(columns, row.name)
-	}
-	printHead(out, t.title, columns)
+	printHead(out, t.title, t.rowNames())
 	for _, way := range ways {
 		if !slices.Contains(t.peers, way.peer) {
 			continue
@@ -329,6 +335,33 @@ func (t *table) printComparisons(out io.Writer) {
 		printHead(out, "workload", []string{"way", "compared with", "ratio"})
 		fmt.Fprintln(out, rows)
 	}
+}
+
+// printVersions writes a Markdown table that compares each way to call with the same way in the version of -also.
+func (t *table) printVersions(out io.Writer) {
+	var rows string
+	for _, way := range ways {
+		other := strings.Replace(way.peer, "go", "also", 1)
+		if other == way.peer || !slices.Contains(t.peers, way.peer) || !slices.Contains(t.peers, other) {
+			continue
+		}
+		rows += "| " + way.name + " |"
+		for _, row := range t.rows {
+			rows += " " + ratio(t.all[cell{row.name, way.peer}], t.all[cell{row.name, other}]) + " |"
+		}
+		rows += "\n"
+	}
+	if rows != "" {
+		printHead(out, "compared with the other version", t.rowNames())
+		fmt.Fprintln(out, rows)
+	}
+}
+
+func (t *table) rowNames() (names []string) {
+	for _, row := range t.rows {
+		names = append(names, row.name)
+	}
+	return names
 }
 
 func median(values []float64) float64 {

@@ -35,12 +35,16 @@ func main() {
 	profile := flag.String("cpuprofile", "", "write a CPU profile to this `file`")
 	onlyLoop := flag.Bool("loop", false, "don't run a node; see listenLoop")
 	isPort := flag.Bool("port", false, "don't run a node; see servePort")
+	module := flag.String("client", "", "don't run a node, but print an Elixir client with this `name`")
 	flag.Parse()
 	start := startNode
 	if *onlyLoop {
 		start = listenLoop
 	}
 	err := profiled(*profile, func() error {
+		if *module != "" {
+			return printClient(*module)
+		}
 		if *isPort {
 			return servePort(os.Stdin, os.Stdout)
 		}
@@ -109,7 +113,7 @@ func serve(n *node.Node, web net.Listener) error {
 	_, err3 := n.Runtime().SpawnRegister("bench_source", func() gen.ProcessBehavior { return &source{} }, gen.ProcessOptions{})
 	go http.Serve(web, http.HandlerFunc(raiseHTTP)) // ends when web is closed
 	raiseCall := func(_ context.Context, users []user) ([]user, error) { return raise(users), nil }
-	return errors.Join(err1, err2, err3, serveUploads(n), serveDownloads(n), exportPubSub(n),
+	return errors.Join(err1, err2, err3, serveUploads(n), serveDownloads(n), exportPubSub(n), serveClient(n),
 		node.Serve(n, "bench_service", func(_ context.Context, request int64) (int64, error) { return request, nil }),
 		node.Serve(n, "bench_blob", func(_ context.Context, mib int) ([]byte, error) { return make([]byte, mib<<20), nil }),
 		node.Serve(n, "bench_raise", raiseCall),
