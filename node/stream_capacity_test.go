@@ -211,7 +211,7 @@ func TestUploadAcceptsBatchesOfItems(t *testing.T) {
 			{[]string{`{:items, 1}`}, `{:error, {:badarg, "the items in {items, Items} must be a list"}}`},
 		} {
 			pid := openUpload(elixir, "sum")
-			elixir.Call(pid, `:more_batches`).Returns(`{:more, _}`)
+			elixir.Call(pid, `:more`).Returns(`{:more, _}`)
 			for _, message := range c.messages {
 				elixir.Send(pid, message)
 			}
