@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"ergo.services/ergo/gen"
@@ -157,4 +158,41 @@ func TestBuffersShrink(t *testing.T) {
 		h.out.shrink() // normally called on every tick
 		require.LessOrEqual(t, cap(h.out.frames)+cap(h.out.spare), 2*maxKeptBuffer)
 	}
+}
+
+func TestDeferredSignalLeavesWithTheNextOneOrAfterAWhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		na, nb := net.Pipe()
+		ra, rb := helloPair(Visible)
+		a, b := serve(na, ra, Config{}), serve(nb, rb, Config{})
+		post := func(n int64, deferred bool) {
+			s := message(1, 2, n)
+			s.Deferred = deferred
+			require.NoError(t, a.Post(s))
+		}
+		begin := time.Now()
+		requireNext := func(n int64, after time.Duration) {
+			require.Equal(t, n, (<-b.got).Message)
+			require.Equal(t, after, time.Since(begin))
+		}
+
+		post(1, true)
+		synctest.Wait()
+		require.Zero(t, a.Stats().BytesOut)
+		post(2, false)
+		requireNext(1, 0)
+		requireNext(2, 0)
+
+		for i := range 2 {
+			synctest.Wait()
+			post(3, true)
+			requireNext(3, time.Duration(i+1)*maxDeferral)
+		}
+
+		post(4, true)
+		a.Close(nil)
+		requireNext(4, 2*maxDeferral)
+		<-a.ended
+		<-b.ended
+	})
 }
