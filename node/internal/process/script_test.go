@@ -347,6 +347,15 @@ func (w *world) runRemote(from gen.PID, verb string, args []string) error {
 		call := w.term(args[2:]).(etf.Tuple)
 		sig.Message = etf.List{gen.Atom("id"), call[0], call[1], call[2]}
 		sig.Options = etf.List{gen.Atom("monitor")}
+	case "spawncalls": // a call as a spawn request
+		var process any = sig.To
+		if sig.Target == dist.ToName {
+			process = sig.ToName
+		}
+		sig = dist.Signal{
+			Kind: dist.KindSpawnRequest, From: from, GroupLeader: from, Ref: ref(args[1]), Module: "gonode", Function: "call", Arity: 1,
+			Message: etf.List{w.term(args[2:])}, Options: etf.List{gen.Atom("monitor"), etf.Tuple{gen.Atom("gonode_call"), process}},
+		}
 	case "spawns":
 		sig.Kind = dist.KindSpawnRequest
 		sig.Ref = ref(args[1])
@@ -411,6 +420,9 @@ func (w *world) describe(sig *dist.Signal) string {
 		return fmt.Sprintf("%s gets down %s %s", to, w.refName(sig.Ref), w.format(sig.Message))
 	case dist.KindSpawnReply:
 		if pid, ok := sig.Result.(gen.PID); ok {
+			if pid == w.pids["node"] || w.targets[w.nameOf(pid)] != nil {
+				return fmt.Sprintf("%s gets pid %s %s", to, w.refName(sig.Ref), w.nameOf(pid))
+			}
 			w.pids["job_"+w.refName(sig.Ref)] = pid
 			return fmt.Sprintf("%s gets job %s", to, w.refName(sig.Ref))
 		}
