@@ -31,6 +31,7 @@ func TestCallIsCanceledIfItsCallerIsKilledWhileSending(t *testing.T) {
 		}
 		for i, call := range []string{
 			`gen_server:call({block, Go}, Large, infinity)`,
+			`spawn_request(Go, gonode, call, [Large], [monitor, {gonode_call, block}]), receive never -> ok end`,
 			`erpc:call(Go, m, block, [Large])`,
 		} {
 			harness.Eval(t, b, "true", `

@@ -10,10 +10,10 @@ defmodule Gonode.Deadline do
   @doc "Returns the deadline of a timeout that begins now."
   @spec new(timeout()) :: t()
   def new(:infinity), do: :infinity
-  def new(timeout), do: System.monotonic_time(:millisecond) + timeout
+  def new(timeout), do: :erlang.monotonic_time(:millisecond) + timeout
 
   @doc "Returns the milliseconds until a deadline, or 0 if it has passed."
   @spec remaining(t()) :: timeout()
   def remaining(:infinity), do: :infinity
-  def remaining(deadline), do: max(deadline - System.monotonic_time(:millisecond), 0)
+  def remaining(deadline), do: max(deadline - :erlang.monotonic_time(:millisecond), 0)
 end

@@ -15,6 +15,7 @@ defmodule Gonode.Servers do
   message, a monitor or an exit signal to the node, and no timeout ends that wait.
   """
 
+  alias Gonode.Connection
   alias Gonode.Deadline
   alias Gonode.Settings
 
@@ -29,14 +30,20 @@ defmodule Gonode.Servers do
   def order([server]), do: List.wrap(GenServer.whereis(server))
 
   def order(servers) do
+    nodes = [node() | Node.list(:connected)]
+
     {connected, others} =
       servers
       |> Enum.map(&GenServer.whereis/1)
       |> Enum.reject(&is_nil/1)
-      |> Enum.split_with(&connected?(node_of(&1)))
+      |> Enum.split_with(&(node_of(&1) in nodes))
 
     connected ++ others
   end
+
+  @doc "Returns what is known about the connection to the node of a server."
+  @spec connection(Settings.client(), t()) :: Connection.t()
+  def connection(client, server), do: Connection.get(client.module, node_of(server))
 
   @doc "Returns whether a request may be sent to a server. Connects to its node if necessary."
   @spec available?(Settings.client(), t(), Deadline.t()) :: boolean()
@@ -52,9 +59,28 @@ defmodule Gonode.Servers do
     end
   end
 
-  @doc "Returns whether a request to a server would suspend the caller. This doesn't block."
-  @spec full?(t()) :: boolean()
-  def full?(server), do: probe(node_of(server), [:nosuspend]) == :nosuspend
+  @doc """
+  Returns whether a request to a server would suspend the caller. This doesn't block.
+
+  Only a write can tell, and it costs as much as the request. So while replies keep arriving, the
+  calls of one millisecond share a probe. Once the node hangs, each call makes its own.
+  """
+  @spec full?(Settings.client(), t()) :: boolean()
+  def full?(client, server) do
+    connection = connection(client, server)
+
+    cond do
+      Connection.has_room?(connection) and Connection.responsive?(connection) ->
+        false
+
+      probe(node_of(server), [:nosuspend]) == :nosuspend ->
+        true
+
+      true ->
+        Connection.mark_room(connection)
+        false
+    end
+  end
 
   @doc """
   Returns the first of the servers whose connection is no longer full, or `nil`.
@@ -89,20 +115,15 @@ defmodule Gonode.Servers do
   def start_ping(client, server), do: start_ping(client, node_of(server), @ping_wait)
 
   @doc """
-  Runs `fun`, and pings the node of a server if the calling process exits in the meantime.
+  Pings the node of a server if the calling process exits before it calls the returned function.
 
   A task is often killed just before its call would time out, so it can't start the ping itself.
   """
-  @spec ping_if_killed(Settings.client(), t(), (-> result)) :: result when result: var
-  def ping_if_killed(client, server, fun) do
+  @spec ping_if_killed(Settings.client(), t()) :: (-> term())
+  def ping_if_killed(client, server) do
     caller = self()
     observer = spawn(fn -> observe_caller(client, server, caller) end)
-
-    try do
-      fun.()
-    after
-      send(observer, :done)
-    end
+    fn -> send(observer, :done) end
   end
 
   @doc """
@@ -188,6 +209,7 @@ defmodule Gonode.Servers do
     if response != {:badrpc, :nodedown} and connected?(node) and not down?(ref, 0) do
       if response == {:badrpc, :timeout}, do: start_ping(client, node, @ping_wait - timeout)
       first? = register(self(), watcher(client, node))
+      if first?, do: Connection.reset(client.module, node)
       send(caller, {self(), :running})
       first? and down?(ref, :infinity)
     end
@@ -229,9 +251,9 @@ defmodule Gonode.Servers do
     ArgumentError -> false
   end
 
-  defp watcher(client, node), do: Module.concat(client.module, node)
+  defp watcher(client, node), do: Connection.get(client.module, node).watcher
 
-  defp ping(client, node), do: Module.concat([client.module, "Ping", node])
+  defp ping(client, node), do: Connection.get(client.module, node).ping
 
   defp connected?(node), do: node == node() or node in Node.list(:connected)
 
