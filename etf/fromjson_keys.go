@@ -11,6 +11,49 @@ import (
 
 // encoding/json silently ignores the keys that it doesn't know. This file keeps FromJSON from losing data in that way.
 
+// isErlangForm reports whether a term with string keys, such as a browser's parameters, is meant for the fields of the struct t although
+// it can't be the JSON of one. It isn't if it has a key that only the JSON has, as that of an earlier version of the type would.
+func isErlangForm(term any, t reflect.Type) bool {
+	m, isMap := term.(Map)
+	if !isMap || t.Kind() != reflect.Struct {
+		return false
+	}
+	info, err := structInfoOf(t)
+	if err != nil {
+		return false
+	}
+	zero, _ := jsonOf(reflect.New(t).Elem()) // if the method fails, it writes no key
+	lacking, _ := zero.(map[string]any)
+	fields := jsonFieldsOf(t, nil)
+	hasUsualName, hasErlangValue := false, false
+	for _, p := range m {
+		key := plainKey(p.Key)
+		isUsualName := info.match(key) >= 0
+		hasUsualName = hasUsualName || isUsualName
+		if !hasStringKey(p) {
+			continue
+		}
+		_, isWritten := lacking[key]
+		if !isUsualName && (isWritten || slices.ContainsFunc(fields, func(f jsonField) bool { return f.hasName(key) && !f.isPrivate })) {
+			return false
+		}
+		delete(lacking, key)
+		hasErlangValue = hasErlangValue || hasAtomKeys(p.Value)
+	}
+	return hasUsualName && (len(lacking) > 0 || hasErlangValue)
+}
+
+// hasAtomKeys reports whether term contains a map with another key than a string, such as an Elixir struct.
+func hasAtomKeys(term any) bool {
+	switch term := term.(type) {
+	case List:
+		return slices.ContainsFunc(term, hasAtomKeys)
+	case Map:
+		return slices.ContainsFunc(term, func(p Pair) bool { return !hasStringKey(p) || hasAtomKeys(p.Value) })
+	}
+	return false
+}
+
 // matchKeys prepares the result of Plain for being stored in a value of type t by encoding/json. It renames the keys that are the
 // usual names of fields, and returns an error if data would be lost.
 func matchKeys(value any, t reflect.Type) error {
@@ -48,7 +91,7 @@ func matchFields(object map[string]any, t reflect.Type) error {
 	var unknown []string
 	for _, key := range slices.Sorted(maps.Keys(object)) {
 		value := object[key]
-		i := slices.IndexFunc(fields, func(f jsonField) bool { return f.name != "" && strings.EqualFold(f.name, key) })
+		i := slices.IndexFunc(fields, func(f jsonField) bool { return f.hasName(key) })
 		if i < 0 {
 			i = slices.IndexFunc(fields, func(f jsonField) bool { return f.canTake(key, object) })
 			if i < 0 {
@@ -57,6 +100,10 @@ func matchFields(object map[string]any, t reflect.Type) error {
 			}
 			delete(object, key)
 			object[fields[i].name] = value
+		}
+		if fields[i].isPrivate {
+			delete(object, key)
+			continue
 		}
 		fields[i].isExplained = true
 		if err := matchKeys(value, fields[i].typ); err != nil {
@@ -108,8 +155,12 @@ type jsonField struct {
 	usualName string // its key in a term; empty if it is unexported
 	typ       reflect.Type
 
+	isPrivate   bool // it is tagged etf:"-", so it must not be set
 	isExplained bool // the object has its key, or its tag allows the key to be omitted
 }
+
+// hasName reports whether encoding/json sets the field from a key.
+func (f jsonField) hasName(key string) bool { return f.name != "" && strings.EqualFold(f.name, key) }
 
 // canTake reports whether key is the usual name of the field, and the object doesn't have its JSON name too.
 func (f jsonField) canTake(key string, object map[string]any) bool {
@@ -136,7 +187,9 @@ func jsonFieldsOf(t reflect.Type, outer []reflect.Type) []jsonField {
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		usualName, _, _ := strings.Cut(f.Tag.Get("etf"), ",")
 		switch {
-		case f.Name == "_", isLock(f.Type), isPrivate(f):
+		case f.Name == "_", isLock(f.Type):
+		case isPrivate(f):
+			own = append(own, jsonField{name: cmp.Or(name, f.Name), isPrivate: true, isExplained: true})
 		case f.Anonymous && name == "" && structOf(f.Type) != nil:
 			promoted = append(promoted, jsonFieldsOf(structOf(f.Type), append(outer, t))...)
 		case !f.IsExported():

@@ -2,7 +2,9 @@ package etf
 
 import (
 	"bytes"
+	"encoding"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"math/big"
 	"reflect"
 	"strconv"
@@ -13,6 +15,13 @@ var (
 	jsonNumberType = reflect.TypeFor[json.Number]()
 	rawJSONType    = reflect.TypeFor[json.RawMessage]()
 )
+
+// successors maps a method to the newer one that encoding/json calls instead, if a type has it.
+var successors = map[reflect.Type]reflect.Type{
+	jsonMarshalerType:   reflect.TypeFor[jsonv2.MarshalerTo](),
+	jsonUnmarshalerType: reflect.TypeFor[jsonv2.UnmarshalerFrom](),
+	textMarshalerType:   reflect.TypeFor[encoding.TextAppender](),
+}
 
 // jsonMethod returns the method of t that encoding/json calls in the role of method. That may be a newer one,
 // such as MarshalJSONTo for MarshalJSON. Methods are given as interface types.
