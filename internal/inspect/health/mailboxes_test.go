@@ -15,6 +15,7 @@ func TestExplainDescribesActivityFromStack(t *testing.T) {
 		"Elixir.DBConnection.Holder:checkout_call/5 Elixir.DBConnection.Holder:checkout/2": "is waiting for a database connection from the pool",
 		"Elixir.NimblePool:checkout!/4 Elixir.Finch.HTTP1.Pool:request/6":                  "is waiting for a connection from a pool",
 		"Elixir.Finch.HTTP2.Pool:response_waiting_loop/5":                                  "is waiting for data from the network",
+		"Elixir.Shop.Stock.Gonode.Call:do_call/3":                                          "is waiting for a reply from another process",
 		"gen:do_call/4 gen_server:call/3":                                                  "is waiting for a reply from another process",
 		"gen_server:loop/7 proc_lib:init_p/5":                                              "is receiving messages faster than it can handle them",
 		"timer:sleep/1":                                                                    "is sleeping",

@@ -48,6 +48,14 @@ CanListMonitors = fun(Pid) ->
     end
 end,
 
+%% The Elixir client monitors a Go service both by pid and by name. The name says more.
+HasNamedTwin = fun
+    (#{registered := <<>>, node := Node}, Targets) ->
+        [] =/= [Twin || #{registered := Twin, node := Same} <- Targets, Same =:= Node, Twin =/= <<>>];
+    (_, _) ->
+        false
+end,
+
 %% Returns the processes that Pid may be calling, since a caller monitors its callee. Idle servers
 %% are the least likely, so they come last.
 Callees = fun(Pid) ->
@@ -56,8 +64,9 @@ Callees = fun(Pid) ->
         false -> []
     end,
     Targets = [Locate(Target) || {process, Target} <- Monitors, not is_reference(Target)],
-    {Idle, Others} = lists:partition(IsIdleServer, lists:filter(IsProcess, Targets)),
-    Others ++ Idle
+    IsUnlikely = fun(Target) -> IsIdleServer(Target) orelse HasNamedTwin(Target, Targets) end,
+    {Unlikely, Others} = lists:partition(IsUnlikely, lists:filter(IsProcess, Targets)),
+    Others ++ Unlikely
 end,
 
 %% A chain of calls ends after eight callers, or where it becomes a cycle.
