@@ -150,3 +150,10 @@ func TestListeningStrategyKnowsAddressInName(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "10.9.0.1", host(silent.(*Strategy), strategy.Local{}), "as in gonode discover")
 }
+
+func TestOnlyNamelessListenerUsesAllNetworks(t *testing.T) {
+	require.Nil(t, new(Strategy).ownNetworkOf(""))
+	require.Nil(t, (&Strategy{silentName: "gonode@127.0.0.1"}).ownNetworkOf("127.0.0.1"))
+	require.NotNil(t, (&Strategy{silentName: "go@10.9.0.1"}).ownNetworkOf("10.9.0.1"))
+	require.NotNil(t, (&Strategy{Self: "gonode@127.0.0.1"}).ownNetworkOf("127.0.0.1"))
+}

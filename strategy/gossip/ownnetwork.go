@@ -41,6 +41,16 @@ type lookupResult struct {
 	err   error
 }
 
+// ownNetworkOf returns the network of a node on the given host, or nil if all networks may be used because nothing is dialed. That
+// holds without a node, and for gonode discover with its default name.
+func (s *Strategy) ownNetworkOf(host string) *ownNetwork {
+	own := newOwnNetwork(host)
+	if host == "" || s.silentName != "" && own.isLocal() {
+		return nil
+	}
+	return own
+}
+
 func newOwnNetwork(host string) *ownNetwork {
 	return &ownNetwork{host: host, lookup: net.DefaultResolver.LookupNetIP, routeTo: sourceFor}
 }
