@@ -11,8 +11,8 @@ import (
 
 // encoding/json silently ignores the keys that it doesn't know. This file keeps FromJSON from losing data in that way.
 
-// isErlangForm reports whether a term with string keys, such as a browser's parameters, is meant for the fields of the struct t although
-// it can't be the JSON of one. It isn't if it has a key that only the JSON has, as that of an earlier version of the type would.
+// isErlangForm reports whether a term with string keys, such as a browser's parameters, has the usual names of the struct t, and
+// can't be its JSON. A map with a key that only the JSON has is still JSON, because an earlier version of t may have written it.
 func isErlangForm(term any, t reflect.Type) bool {
 	m, isMap := term.(Map)
 	if !isMap || t.Kind() != reflect.Struct {
