@@ -25,7 +25,7 @@ func isErlangForm(term any, t reflect.Type) bool {
 	zero, _ := jsonOf(reflect.New(t).Elem()) // if the method fails, it writes no key
 	lacking, _ := zero.(map[string]any)
 	fields := jsonFieldsOf(t, nil)
-	hasUsualName, hasErlangValue := false, false
+	hasUsualName, isNoJSON := false, false
 	for _, p := range m {
 		key := plainKey(p.Key)
 		isUsualName := info.match(key) >= 0
@@ -38,9 +38,10 @@ func isErlangForm(term any, t reflect.Type) bool {
 			return false
 		}
 		delete(lacking, key)
-		hasErlangValue = hasErlangValue || hasAtomKeys(p.Value)
+		ignoresTag := !isWritten && slices.ContainsFunc(fields, func(f jsonField) bool { return f.isRenamedFrom(key) })
+		isNoJSON = isNoJSON || ignoresTag || hasAtomKeys(p.Value)
 	}
-	return hasUsualName && (len(lacking) > 0 || hasErlangValue)
+	return hasUsualName && (len(lacking) > 0 || isNoJSON)
 }
 
 // hasAtomKeys reports whether term contains a map with another key than a string, such as an Elixir struct.
@@ -155,12 +156,18 @@ type jsonField struct {
 	usualName string // its key in a term; empty if it is unexported
 	typ       reflect.Type
 
+	isTagged    bool // a json tag has the name
 	isPrivate   bool // it is tagged etf:"-", so it must not be set
 	isExplained bool // the object has its key, or its tag allows the key to be omitted
 }
 
 // hasName reports whether encoding/json sets the field from a key.
 func (f jsonField) hasName(key string) bool { return f.name != "" && strings.EqualFold(f.name, key) }
+
+// isRenamedFrom reports whether key is the usual name of the field, and its json tag gives it another one.
+func (f jsonField) isRenamedFrom(key string) bool {
+	return f.isTagged && f.usualName == key && !f.hasName(key)
+}
 
 // canTake reports whether key is the usual name of the field, and the object doesn't have its JSON name too.
 func (f jsonField) canTake(key string, object map[string]any) bool {
@@ -201,6 +208,7 @@ func jsonFieldsOf(t reflect.Type, outer []reflect.Type) []jsonField {
 				name:        cmp.Or(name, f.Name),
 				usualName:   cmp.Or(usualName, snakeCase(f.Name)),
 				typ:         f.Type,
+				isTagged:    name != "",
 				isExplained: strings.Contains(options, "omitempty") || strings.Contains(options, "omitzero"),
 			})
 		}
