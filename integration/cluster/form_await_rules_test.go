@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"strings"
 	"testing"
 
@@ -9,6 +8,8 @@ import (
 
 	"gonode/integration/beam"
 	"gonode/integration/harness"
+	"gonode/integration/needs"
+	"gonode/internal/testkit/certtest"
 	"gonode/node"
 	"gonode/strategy"
 )
@@ -90,6 +91,29 @@ func TestOtherApplicationDoesNotHideRefusingMember(t *testing.T) {
 	})
 }
 
+// formingOnHost is like forming, for a strategy that has found the nodes by their host.
+func formingOnHost(names ...string) func(*node.Config) {
+	listed := strategy.Nodes("test", named(names...)...)
+	for i := range listed {
+		listed[i].Basis = strategy.BasisHost
+	}
+	return formingAt(listed)
+}
+
+// A neighbor without TLS lets every handshake time out, as a paused member would.
+func TestNeighborWithoutTLSDoesNotHoldUpFirstNode(t *testing.T) {
+	needs.Long(t)
+	harness.EachRelease(t, func(t *testing.T, cluster *harness.Cluster) {
+		c := newAwaiting(cluster)
+		ca := certtest.New(t)
+		cert := ca.Issue("node.pem", []string{"127.0.0.1"}, certtest.IP("127.0.0.1"))
+		c.Beam("rabbit")
+		shop := c.Beam("shop", c.library, harness.MutualTLS(ca, cert))
+		c.GoNode("go", harness.Quietly, harness.WithCert(ca, cert), formingOnHost("shop", "rabbit"))
+		harness.Eval(t, shop, "ok", "{ok, _} = gonode_events:start_link(#{basename => go}), gonode_events:await_cluster(infinity)")
+	})
+}
+
 // The strategy lists a host, on which two neighbors have allow lists without the Go node.
 func TestAwaitClusterTriesEachNeighborOnce(t *testing.T) {
 	harness.EachRelease(t, func(t *testing.T, cluster *harness.Cluster) {
@@ -99,17 +123,7 @@ func TestAwaitClusterTriesEachNeighborOnce(t *testing.T) {
 		harness.Eval(t, open, "ok", "net_kernel:allow(['shop@127.0.0.1', 'other@127.0.0.1'])")
 		open.Eval(t, "register(ups, spawn(fun() -> net_kernel:monitor_nodes(true, [{node_type, hidden}]), timer:sleep(infinity) end))")
 		shop := c.start("shop", "#{basename => go}")
-		c.GoNode("go", harness.Quietly, func(cfg *node.Config) {
-			onHost := strategy.Nodes("test", named("shop", "closed", "open")...)
-			for i := range onHost {
-				onHost[i].Basis = strategy.BasisHost
-			}
-			cfg.Hidden = true
-			cfg.Topologies = []strategy.Source{{Name: "shop", Form: true, Strategy: strategy.Func(
-				func(ctx context.Context, out chan<- strategy.Set) error {
-					return strategy.Send(ctx, out, strategy.Set{Nodes: onHost})
-				})}}
-		})
+		c.GoNode("go", harness.Quietly, formingOnHost("shop", "closed", "open"))
 
 		const ups = "length([Up || {nodeup, 'shop@127.0.0.1', _} = Up <- element(2, process_info(whereis(ups), messages))])"
 		requireHoldup(t, shop, "{waiting_for,['open@127.0.0.1']}")
