@@ -115,15 +115,18 @@ defmodule Gonode.Servers do
   def start_ping(client, server), do: start_ping(client, node_of(server), @ping_wait)
 
   @doc """
-  Pings the node of a server if the calling process exits before it calls the returned function.
+  Has another process run `fun` if the calling process exits before it calls the returned function.
 
-  A task is often killed just before its call would time out, so it can't start the ping itself.
+  A task is often killed just before its call would time out, so it can't clean up itself. On a
+  node that is at its process limit, nothing runs.
   """
-  @spec ping_if_killed(Settings.client(), t()) :: (-> term())
-  def ping_if_killed(client, server) do
+  @spec if_killed((-> term())) :: (-> term())
+  def if_killed(fun) do
     caller = self()
-    observer = spawn(fn -> observe_caller(client, server, caller) end)
+    observer = spawn(fn -> observe_caller(caller, fun) end)
     fn -> send(observer, :done) end
+  rescue
+    SystemLimitError -> fn -> :ok end
   end
 
   @doc """
@@ -175,12 +178,12 @@ defmodule Gonode.Servers do
     end
   end
 
-  defp observe_caller(client, server, caller) do
+  defp observe_caller(caller, fun) do
     ref = Process.monitor(caller)
 
     receive do
       :done -> :ok
-      {:DOWN, ^ref, _, _, _} -> start_ping(client, server)
+      {:DOWN, ^ref, _, _, _} -> fun.()
     end
   end
 
