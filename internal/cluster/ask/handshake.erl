@@ -11,13 +11,16 @@
 %% Input:   SkippedWithList - the same, but only if this node has an allow list
 %% Input:   Alias - the name under which this node introduces itself
 %% Input:   Limit - the time for all handshakes together, in milliseconds
-%% Uses:    settings.erl - Release, Allowed, SettingsFor
+%% Input:   Salt - random bytes for the digests of the cookies; see policy.erl
 %% Result:  A map from each node to a form.Attempt.
 %% Cost:    Half a handshake for each node, up to 64 at a time. No node registers a connection.
 
 process_flag(trap_exit, true),
 Timer = erlang:start_timer(Limit, self(), expired),
 
+Release = list_to_integer(erlang:system_info(otp_release)),
+{ok, Allowed} = net_kernel:allowed(),
+HasTLS = whereis(ssl_dist_sup) =/= undefined,
 Names = case net_kernel:longnames() of
     true -> longnames;
     _ -> shortnames
@@ -84,10 +87,12 @@ Untried = case {Module, Allowed} of
 end,
 Outcomes = Collect(To -- proplists:get_keys(Untried), #{}, maps:from_list(Untried)),
 
-Describe = fun(Peer) ->
-    (SettingsFor(Peer))#{outcome => maps:get(Peer, Outcomes, timeout),
-                         has_long_names => Names =:= longnames,
-                         is_allowed => Allowed =:= [] orelse lists:member(Peer, Allowed),
-                         is_dialing => net_kernel:node_info(Peer, state) =:= {ok, pending}}
-end,
-maps:from_list([{Peer, Describe(Peer)} || Peer <- To]).
+maps:from_list([
+    {Peer, #{outcome => maps:get(Peer, Outcomes, timeout),
+             cookie => erlang:md5([Salt, atom_to_binary(auth:get_cookie(Peer))]),
+             release => Release,
+             has_tls => HasTLS,
+             has_long_names => Names =:= longnames,
+             is_allowed => Allowed =:= [] orelse lists:member(Peer, Allowed),
+             is_dialing => net_kernel:node_info(Peer, state) =:= {ok, pending}}}
+    || Peer <- To]).
