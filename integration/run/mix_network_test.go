@@ -45,7 +45,8 @@ const (
 
 var networks = []network{
 	{name: "a host that doesn't resolve", node: "shop@box17", distribution: "sname", isolated: true, registered: true, inCI: true},
-	{name: "its own name doesn't resolve", node: "shop@office", distribution: "sname", isolated: true, registered: true, inCI: true},
+	{name: "its own name doesn't resolve", node: "shop@office", distribution: "sname", isolated: true, registered: true, inCI: true,
+		listen: "::"},
 	{name: "an address behind NAT", node: "shop@192.0.2.1", isolated: true, registered: true},
 	{name: "one interface", node: "shop@127.0.0.1", flags: onInterface + "{127,0,0,2}", registered: true, listen: "127.0.0.2"},
 
