@@ -1,4 +1,4 @@
-%% Evaluates a program, file by file. This is the first thing that a node evaluates for gonode.
+%% Evaluates a program, file by file.
 %%
 %% Input:   Program - {Code, Needs, Defines} for each file, with the names of variables. Code is
 %%          its text, or its syntax tree in the external term format.

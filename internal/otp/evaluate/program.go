@@ -33,13 +33,16 @@ type Program struct {
 // A linker collects the files of a program.
 type linker struct {
 	source fs.FS
+	main   string // the program's own file
 	added  map[string]bool
 	files  etf.List // the input Program of evaluate.erl
 	inputs []string // of all files, sorted
+	// tree is the syntax tree of a program that has one, and uses no other file.
+	tree []byte
 }
 
 func (p Program) link() (*linker, error) {
-	l := &linker{source: p.Files, added: map[string]bool{evaluatorName: true}}
+	l := &linker{source: p.Files, main: p.Name, added: map[string]bool{evaluatorName: true}}
 	if err := l.add(p.Name); err != nil {
 		return nil, err
 	}
@@ -70,8 +73,25 @@ func (l *linker) add(name string) error {
 		}
 	}
 	l.inputs = append(l.inputs, header.Inputs...)
-	l.files = append(l.files, etf.Tuple{codeOf(files, name, Compact(text)), atoms(header.Needs()), atoms(header.Defines)})
+	code, isTree := codeOf(files, name, Compact(text))
+	l.files = append(l.files, etf.Tuple{code, atoms(header.Needs()), atoms(header.Defines)})
+	if isTree && name == l.main && len(header.Uses) == 0 {
+		l.tree = code
+	}
 	return nil
+}
+
+// entry returns the syntax tree that a node evaluates first, and its sorted bindings. That is evaluate.erl, unless there is
+// nothing to parse or to link: interpreting it takes longer than a short program does.
+func (l *linker) entry(inputs map[gen.Atom]any) (tree []byte, bindings etf.List) {
+	if l.tree == nil {
+		return evaluator[checksumSize:], etf.List{etf.Tuple{gen.Atom("Inputs"), inputs}, etf.Tuple{gen.Atom("Program"), l.files}}
+	}
+	bindings = make(etf.List, len(l.inputs))
+	for i, name := range l.inputs {
+		bindings[i] = etf.Tuple{gen.Atom(name), inputs[gen.Atom(name)]}
+	}
+	return l.tree, bindings
 }
 
 func atoms(names []string) etf.List {

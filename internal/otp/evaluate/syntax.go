@@ -23,10 +23,10 @@ func Checksum(text []byte) []byte {
 }
 
 // codeOf returns the syntax tree of a file, or its compact text if the file has no tree or was edited after it was generated.
-func codeOf(files fs.FS, name string, text []byte) []byte {
+func codeOf(files fs.FS, name string, text []byte) (code []byte, isTree bool) {
 	stored, _ := fs.ReadFile(files, TreePath(name))
 	if tree, ok := bytes.CutPrefix(stored, Checksum(text)); ok {
-		return tree
+		return tree, true
 	}
-	return text
+	return text, false
 }
