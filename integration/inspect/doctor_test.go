@@ -155,13 +155,14 @@ func TestDoctorExplainsClusterMisconfiguration(t *testing.T) {
 		c.Beam("loner", func(o *beam.Options) { o.Args = []string{"-connect_all", "false"} })
 		c.Beam("h", harness.Hidden)
 		harness.Eval(t, a, "pong", "net_adm:ping('h@127.0.0.1')")
-		c.VerifyDiagnoses(
-			harness.Diagnosis{"the nodes were never connected", "a@127.0.0.1 b@127.0.0.1", 1, "mesh_hole", "a@127.0.0.1 b@127.0.0.1"},
-			harness.Diagnosis{
-				"a node does not connect by itself", "a@127.0.0.1 loner@127.0.0.1", 0, "connect_all", "a@127.0.0.1 loner@127.0.0.1",
-			},
-			harness.Diagnosis{"a node is hidden", "a@127.0.0.1", 0, "hidden", "h@127.0.0.1"},
-		)
+		// These all query a, so they take turns. On a busy machine, a can't answer three doctors within their timeout.
+		for _, row := range []harness.Diagnosis{
+			{"the nodes were never connected", "a@127.0.0.1 b@127.0.0.1", 1, "mesh_hole", "a@127.0.0.1 b@127.0.0.1"},
+			{"a node does not connect by itself", "a@127.0.0.1 loner@127.0.0.1", 0, "connect_all", "a@127.0.0.1 loner@127.0.0.1"},
+			{"a node is hidden", "a@127.0.0.1", 0, "hidden", "h@127.0.0.1"},
+		} {
+			c.VerifyDiagnoses(row)
+		}
 
 		harness.Eval(t, a, "pong", "net_adm:ping('b@127.0.0.1')")
 		harness.Eval(t, a, "ok", "application:set_env(kernel, prevent_overlapping_partitions, true)")
