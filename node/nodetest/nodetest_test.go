@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -160,6 +161,25 @@ func TestTimeoutsTakeNoRealTimeWithSynctest(t *testing.T) {
 				return
 			}
 		}
+	})
+}
+
+// The peer's side of a handshake can finish first. Here, the node is late because it takes a second to log the connection.
+func TestPeerIsConnectedOnBothSides(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		slow := &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+			if a.Key == slog.MessageKey && a.Value.String() == "node up" {
+				time.Sleep(time.Second)
+			}
+			return a
+		}}
+		n, peer := Pair(t, func(c *node.Config) { c.Logger = slog.New(slog.NewTextHandler(t.Output(), slow)) })
+		require.Len(t, n.Nodes(), 1)
+
+		peer.Disconnect()
+		require.Empty(t, n.Nodes())
+		peer.Reconnect()
+		require.Len(t, n.Nodes(), 1)
 	})
 }
 
