@@ -85,16 +85,14 @@ type Waiter struct {
 
 // Judge decides whether the node is first, and returns the next request.
 func (w *Waiter) Judge(e Evidence, now time.Time) Verdict {
-	known := w.doubtsFromDials(e)
 	needed := searchFor(e)
 	found, untried := w.doubtsFromSearch(e, needed)
 	isCovered := w.search.covers(needed)
 	isCurrent := len(needed) == 0 || isCovered && now.Sub(w.searchedAt) < resultsLast
-	isSettled := e.IsDiscovered && len(known) == 0 // only the search can still object
 
-	holdups := append(known, found...)
+	holdups := append(w.doubtsFromDials(e), found...)
 	slices.Sort(holdups)
-	v := Verdict{IsFirst: isSettled && isCurrent && len(found) == 0, Holdups: slices.Compact(holdups)}
+	v := Verdict{IsFirst: e.IsDiscovered && isCurrent && len(holdups) == 0, Holdups: slices.Compact(holdups)}
 	w.judgedAt = now
 	w.isFirst = v.IsFirst
 	w.objects = len(found) > 0 || !isCovered && !w.hasFailed
@@ -106,7 +104,7 @@ func (w *Waiter) Judge(e Evidence, now time.Time) Verdict {
 		v.Search = needed
 	case len(untried) > 0 && !w.doneAt.After(w.searchedAt): // a search follows each try, in case the stranger has stopped
 		v.Handshakes = untried
-	case isDue && (isSettled || len(found) > 0):
+	case isDue: // also during slow dials and polls, so that the search is current when they end
 		v.Search = needed
 	}
 	w.isBusy = w.isBusy || v.Search != nil || v.Handshakes != nil

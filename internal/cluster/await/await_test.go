@@ -144,6 +144,26 @@ func TestSearchCountsOnlyWhileItIsCurrent(t *testing.T) {
 	require.True(t, w.UnsureUntil().After(later))
 }
 
+// Beside a host that drops packets, both the dial and the search take seconds.
+func TestSearchAddsNoDelayToSlowDial(t *testing.T) {
+	const searchTime, dialTime = 3500 * time.Millisecond, 14 * time.Second
+	w := &Waiter{Name: "shop@a"}
+	var running Search
+	var doneAt time.Time
+	for now := epoch; now.Before(epoch.Add(dialTime)); now = now.Add(100 * time.Millisecond) {
+		if running != nil && !now.Before(doneAt) {
+			w.Searched(running, nil, nil, now)
+			running = nil
+		}
+		v := w.Judge(missing("shop@b", Node{IsUndialed: true}), now)
+		require.False(t, v.IsFirst)
+		if v.Search != nil {
+			running, doneAt = v.Search, now.Add(searchTime)
+		}
+	}
+	require.True(t, w.Judge(missing("shop@b", Node{}), epoch.Add(dialTime)).IsFirst)
+}
+
 func TestOnlyFirstFailureInSeriesIsNew(t *testing.T) {
 	w := &Waiter{Name: "shop@a"}
 	failure := errors.New("no sockets")
