@@ -183,6 +183,19 @@ func TestPeerIsConnectedOnBothSides(t *testing.T) {
 	})
 }
 
+func TestPeerReconnectsBeforeItHasNoticedTheDisconnect(t *testing.T) {
+	for range 30 {
+		synctest.Test(t, func(t *testing.T) {
+			n, peer := Pair(t)
+			require.True(t, n.Disconnect(peer.Name()))
+			peer.Reconnect()
+			synctest.Wait()
+			require.Len(t, n.Nodes(), 1)
+			peer.Call("nobody", 1).Exits(":noproc")
+		})
+	}
+}
+
 // The message is larger than the connection's buffer, so the sender has to wait for the reader.
 func TestLargeMessageBlocksSender(t *testing.T) {
 	n, peer := Pair(t)
