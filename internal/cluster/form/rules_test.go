@@ -13,6 +13,7 @@ import (
 
 	"gonode/events"
 	"gonode/internal/testkit/scripttest"
+	"gonode/internal/testkit/testenv"
 )
 
 // TestRules runs the scripts in testdata against a simulation of Erlang nodes. Each line has a time, a command and,
@@ -66,19 +67,28 @@ import (
 //	skipped    the nodes that are left out, with the reasons
 //	await      the standing of the given node and its holdups; its application goes on if it is first or has joined
 //	reset      clear the requests, probes, hidden connections and decisions
-func TestRules(t *testing.T) {
-	scripttest.Run(t, func() func([]string) (string, error) {
-		w := newWorld()
-		epoch := w.now
-		return func(words []string) (string, error) {
-			at, err := time.ParseDuration(words[0])
-			if err != nil {
-				return "", err
-			}
-			w.runUntil(epoch.Add(at))
-			return w.run(words[1], expand(words[2:]))
+func TestRules(t *testing.T) { scripttest.Run(t, startScript) }
+
+// Each of these scripts takes seconds of CPU time.
+func TestRulesInLargeClusters(t *testing.T) {
+	if !testenv.Asked("long") {
+		t.Skip("needs long: run `make test-ci`, or set GONODE_TEST=long")
+	}
+	scripttest.RunIn(t, "testdata/large", startScript)
+}
+
+// startScript returns a function that runs the lines of a script in a new simulation.
+func startScript() func(words []string) (string, error) {
+	w := newWorld()
+	epoch := w.now
+	return func(words []string) (string, error) {
+		at, err := time.ParseDuration(words[0])
+		if err != nil {
+			return "", err
 		}
-	})
+		w.runUntil(epoch.Add(at))
+		return w.run(words[1], expand(words[2:]))
+	}
 }
 
 // expand replaces n1..n3 with n1 n2 n3.
