@@ -97,17 +97,21 @@ func (w *Waiter) Judge(e Evidence, now time.Time) Verdict {
 	w.isFirst = v.IsFirst
 	w.objects = len(found) > 0 || !isCovered && !w.hasFailed
 
+	if w.isBusy || len(needed) == 0 {
+		return v
+	}
 	isDue := now.Sub(w.doneAt) >= searchEvery
 	switch {
-	case w.isBusy, len(needed) == 0, w.hasFailed && !isDue:
+	case w.hasFailed && !isDue:
+		// Pause before the next try.
 	case !isCovered:
 		v.Search = needed
-	case len(untried) > 0 && !w.doneAt.After(w.searchedAt): // a search follows each try, in case the stranger has stopped
+	case len(untried) > 0 && !w.doneAt.After(w.searchedAt): // a search follows each handshake, in case the stranger has stopped
 		v.Handshakes = untried
 	case isDue: // also during slow dials and polls, so that the search is current when they end
 		v.Search = needed
 	}
-	w.isBusy = w.isBusy || v.Search != nil || v.Handshakes != nil
+	w.isBusy = v.Search != nil || v.Handshakes != nil
 	return v
 }
 
