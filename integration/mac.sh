@@ -2,7 +2,7 @@
 # mac.sh runs a command in namespaces that imitate a Mac's network: the loopback interface is called lo0 and has only the
 # address 127.0.0.1, and the host name doesn't resolve. It needs iproute2, and root or user namespaces.
 #
-#   mac.sh [COMMAND...]   the default is `make test`
+#   mac.sh [COMMAND...]   the default is `make test`, with all quick tests
 set -euo pipefail
 unset CDPATH
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -15,7 +15,7 @@ if [ $# = 0 ]; then
   # A test collects the licenses of the modules that the command needs on other systems.
   for system in darwin windows; do GOOS=$system $GO list -deps ./cmd/gonode > /dev/null; done
   export GOPROXY="file://$($GO env GOMODCACHE)/cache/download" GOSUMDB=off
-  set -- make test GO="$GO" GOTEST="${GOTEST:-$GO test} -count=1"
+  set -- env GONODE_TEST=quick make test GO="$GO" GOTEST="${GOTEST:-$GO test} -count=1"
 fi
 
 integration/require.sh ip iproute2

@@ -1,10 +1,11 @@
 #!/bin/bash
-# test.sh is `make test`: it runs the unit tests of the given packages, and then the quick tests with real nodes of one
+# test.sh is `make test`: it runs the unit tests of the given packages, and then the basic tests with real nodes of one
 # Erlang release. The second part runs even if the first one fails.
 #
 #   test.sh PACKAGE...
 #
-# GONODE_TEST adds tests: see package needs.
+# If GONODE_TEST is set, the second part has all tests whose requirements are met; see package needs. With GONODE_TEST=quick,
+# those are the tests that need only Erlang.
 set -uo pipefail
 unset CDPATH
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -19,8 +20,30 @@ flags=(-parallel=8)
 # vet is left to `make lint`, because its first run checks every module that the tests import.
 run() { $GOTEST -vet=off "$@" || failed=1; }
 
-# The packages with real nodes. docs, demo and run mostly wait, so they run beside protocol, which keeps the machine busy.
-subjects=(./integration/{protocol,docs,demo,run,cluster,inspect,serve})
+# These tests show that the main features work with this machine's Erlang.
+basic_tests=(
+  ./integration/protocol:TestMesh
+  ./integration/protocol:TestWrongCookieIsRejected
+  ./integration/protocol:TestTLSConnectionSurvivesRekeying
+  ./integration/protocol:TestErlangTermsRoundTripThroughGo
+  ./integration/protocol:TestGoCallsErlangProcesses
+  ./integration/protocol:TestGoProcessesAnswerErlangCalls
+  ./integration/protocol:TestGoProcessesBehaveLikeGenServer
+  ./integration/protocol:TestKilledNodeIsReportedAtOnceAndRediscovered
+  ./integration/protocol:TestConnectedGoNodeDoesNotDisturbGlobalOrPG
+  ./integration/cluster:TestRegistersAgainAfterEPMDRestart
+  ./integration/cluster:TestErlangProcessSubscribesToGoNodeEvents
+  ./integration/cluster:TestFormConnectsPlainErlangNodes
+  ./integration/cluster:TestAwaitClusterLooksForOtherNodesBeforeItIsFirst
+)
+if [ -z "${GONODE_TEST:-}" ]; then
+  subjects=(./integration/{cluster,protocol})
+  selection=$(IFS='|'; echo "^(${basic_tests[*]#*:})\$")
+else
+  # docs, demo and run mostly wait, so they run beside protocol, which keeps the machine busy.
+  subjects=(./integration/{protocol,docs,demo,run,cluster,inspect,serve})
+  selection=.
+fi
 
 echo "Running the unit tests. The first time, it takes minutes to compile them."
 
@@ -49,8 +72,8 @@ if [ $status = 0 ]; then
   # Disable Go's test cache, because it doesn't track the programs that these tests start. The tests have timeouts, so
   # at most eight run at once. With two packages at a time, one keeps the machine busy while Go links the other, or
   # while the other waits for its last test.
-  GONODE_TEST=$needs run -count=1 -p=2 -parallel=4 "${subjects[@]}"
-  result="The unit tests, and the quick tests with Erlang/OTP $release, have passed."
+  GONODE_TEST=$needs run -count=1 -p=2 -parallel=4 -run "$selection" "${subjects[@]}"
+  result="The unit tests, and those with Erlang/OTP $release, have passed."
 else
   run "${flags[@]}" "${subjects[@]}" # a few of their tests need no Erlang
   if [ $status != 3 ] && [ -n "${CI:-}" ]; then # exit code 3 means that there is no download for this system

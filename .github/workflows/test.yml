@@ -49,7 +49,7 @@ jobs:
           check-latest: true
           cache-dependency-path: "**/go.sum"
       - if: runner.os == 'macOS'
-        run: brew install erlang && make test
+        run: brew install erlang && GONODE_TEST=quick make test
       - if: runner.os == 'Windows'
         run: go test ./etf ./dist/... ./epmd ./node
 
@@ -74,7 +74,7 @@ jobs:
           otp-version: ${{ matrix.otp }}
       - name: Check that the tests won't fall back to another release
         run: test "$(integration/otp.sh --any)" = ${{ matrix.otp }}
-      - run: make test
+      - run: GONODE_TEST=quick make test
 
   test-all:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
