@@ -4,8 +4,8 @@
 #
 #   test.sh PACKAGE...
 #
-# If GONODE_TEST is set, the second part has all tests whose requirements are met; see package needs. With GONODE_TEST=quick,
-# those are the tests that need only Erlang.
+# By default, it leaves some tests to `make test-ci`; see selection.sh. If GONODE_TEST is set, it runs all tests whose requirements
+# are met; see package needs. With GONODE_TEST=quick, those are the tests that need at most Erlang.
 set -uo pipefail
 unset CDPATH
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -13,6 +13,7 @@ GO=${GO:-go}
 GOTEST=${GOTEST:-$GO test}
 failed=
 . integration/seed.sh
+. integration/selection.sh
 
 flags=(-parallel=8)
 # Tests mostly wait, so a small machine can run more packages at once than it has cores.
@@ -20,25 +21,9 @@ flags=(-parallel=8)
 # vet is left to `make lint`, because its first run checks every module that the tests import.
 run() { $GOTEST -vet=off "$@" || failed=1; }
 
-# These tests show that the main features work with this machine's Erlang.
-basic_tests=(
-  ./integration/protocol:TestMesh
-  ./integration/protocol:TestWrongCookieIsRejected
-  ./integration/protocol:TestTLSConnectionSurvivesRekeying
-  ./integration/protocol:TestErlangTermsRoundTripThroughGo
-  ./integration/protocol:TestGoCallsErlangProcesses
-  ./integration/protocol:TestGoProcessesAnswerErlangCalls
-  ./integration/protocol:TestGoProcessesBehaveLikeGenServer
-  ./integration/protocol:TestKilledNodeIsReportedAtOnceAndRediscovered
-  ./integration/protocol:TestConnectedGoNodeDoesNotDisturbGlobalOrPG
-  ./integration/cluster:TestRegistersAgainAfterEPMDRestart
-  ./integration/cluster:TestErlangProcessSubscribesToGoNodeEvents
-  ./integration/cluster:TestFormConnectsPlainErlangNodes
-  ./integration/cluster:TestAwaitClusterLooksForOtherNodesBeforeItIsFirst
-)
 if [ -z "${GONODE_TEST:-}" ]; then
   subjects=(./integration/{cluster,protocol})
-  selection=$(IFS='|'; echo "^(${basic_tests[*]#*:})\$")
+  selection=$(names "${basic_tests[@]}")
 else
   # docs, demo and run mostly wait, so they run beside protocol, which keeps the machine busy.
   subjects=(./integration/{protocol,docs,demo,run,cluster,inspect,serve})
@@ -58,7 +43,13 @@ modules=$!
 $GO build net/http testing
 wait $modules
 
-run "${flags[@]}" "$@"
+if [ -z "${GONODE_TEST:-}" ]; then
+  # `make test-ci` tests the examples, and `make lint` the rules in package house.
+  # shellcheck disable=SC2046
+  run "${flags[@]}" -skip "$(names "${large_tests[@]}")" $(except "$*" ./examples/... ./internal/testkit/house)
+else
+  run "${flags[@]}" "$@"
+fi
 
 wait $erlang
 status=$?

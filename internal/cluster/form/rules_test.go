@@ -13,7 +13,6 @@ import (
 
 	"gonode/events"
 	"gonode/internal/testkit/scripttest"
-	"gonode/internal/testkit/testenv"
 )
 
 // TestRules runs the scripts in testdata against a simulation of Erlang nodes. Each line has a time, a command and,
@@ -70,12 +69,7 @@ import (
 func TestRules(t *testing.T) { scripttest.Run(t, startScript) }
 
 // Each of these scripts takes seconds of CPU time.
-func TestRulesInLargeClusters(t *testing.T) {
-	if !testenv.Asked("long") {
-		t.Skip("needs long: run `make test-ci`, or set GONODE_TEST=long")
-	}
-	scripttest.RunIn(t, "testdata/large", startScript)
-}
+func TestRulesInLargeClusters(t *testing.T) { scripttest.RunIn(t, "testdata/large", startScript) }
 
 // startScript returns a function that runs the lines of a script in a new simulation.
 func startScript() func(words []string) (string, error) {

@@ -106,7 +106,7 @@ func TestTestsInScriptsExist(t *testing.T) {
 			}
 		}
 	}
-	for _, script := range []string{"integration/test.sh", "integration/test-docs.sh", "integration/test-all.sh"} {
+	for _, script := range []string{"integration/selection.sh", "integration/test-docs.sh"} {
 		selected := regexp.MustCompile(`\./(\S+:Test\w+)`).FindAllStringSubmatch(read(t, script), -1)
 		require.NotEmpty(t, selected, script)
 		for _, m := range selected {
