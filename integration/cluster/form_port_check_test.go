@@ -130,10 +130,11 @@ func TestProbeFindsIPv6NodesWhateverTheirModuleIsCalled(t *testing.T) {
 	needs.IPv6(t)
 	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
 		g := c.GoNode("go", func(cfg *node.Config) { cfg.Name, cfg.Hidden = "go@::1", true })
-		for name, flags := range map[string]string{
-			"repeated": "-proto_dist inet6_tcp -proto_dist inet6_tcp",
-			"wrapper":  "-proto_dist gonode_wrapper",
-		} {
+		repeated := "-proto_dist inet6_tcp"
+		if c.Release >= "27" { // OTP 25 ignores a flag that is given twice, and so can't listen on this address
+			repeated += " " + repeated
+		}
+		for name, flags := range map[string]string{"repeated": repeated, "wrapper": "-proto_dist gonode_wrapper"} {
 			c.Beam(name, func(o *beam.Options) {
 				o.Name = name + "@::1"
 				o.Args = strings.Fields(flags + " -kernel inet_dist_use_interface {0,0,0,0,0,0,0,1}")
@@ -155,9 +156,10 @@ func TestProbeFindsIPv6NodesWhateverTheirModuleIsCalled(t *testing.T) {
 // once their join has failed, they have to open a hidden connection, and so the pair is reported instead of joined again.
 func TestFormReportsPairBehindBrokenProxy(t *testing.T) {
 	t.Parallel()
+	const silent = "its port answers"
 	for reason, serve := range map[string]func(net.Conn){
 		"closes connections at once": func(net.Conn) {},
-		"its port answers":           func(conn net.Conn) { io.Copy(io.Discard, conn) },
+		silent:                       func(conn net.Conn) { io.Copy(io.Discard, conn) },
 	} {
 		t.Run(reason, func(t *testing.T) {
 			harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
@@ -173,9 +175,17 @@ func TestFormReportsPairBehindBrokenProxy(t *testing.T) {
 					listed = append(listed, strategy.Node{Name: n.Name(), Address: fmt.Sprint("127.0.0.1:", port)})
 				}
 				g := c.GoNode("g", formingAt(listed), harness.Quietly)
-				harness.Eventually(t, "the Go node names the cause", func() bool {
+				// Before OTP 25, a failed join disconnects nobody, so the Go node opens no hidden connection, and only delays the next one.
+				onlyDelays := c.Release < "25" && reason == silent
+				harness.Eventually(t, "the Go node reports the pair", func() bool {
 					status := g.Discovery().Sources()[0].Form
-					return status != nil && len(status.Apart) == 1 && strings.Contains(status.Apart[0].Reason, reason)
+					switch {
+					case status == nil:
+						return false
+					case onlyDelays:
+						return status.Clusters == 2 && len(status.Skipped) == 1 && strings.Contains(status.Skipped[0].Reason, "is delayed")
+					}
+					return len(status.Apart) == 1 && strings.Contains(status.Apart[0].Reason, reason)
 				})
 			})
 		})
