@@ -64,10 +64,10 @@ func TestFirstRolloutJoinsMembersThatNeverWaited(t *testing.T) {
 		old.Eval(t, "spawn(fun() -> gonode_booter:boot(shop, fun() -> register(boot, self()), receive go_on -> ok end end) end)")
 		harness.EvalWithin(t, old, "true", "is_pid(whereis(boot))")
 
-		newcomer := c.start("new", "#{basename => go, bootstrap_expect => infinity}")
-		requireBootHoldup(t, newcomer, "shop", "{too_few_nodes,['new@127.0.0.1']}")
+		newNode := c.start("new", "#{basename => go, bootstrap_expect => infinity}")
+		requireBootHoldup(t, newNode, "shop", "{too_few_nodes,['new@127.0.0.1']}")
 		old.Eval(t, "boot ! go_on")
-		harness.Eval(t, newcomer, "ok", "gonode_booter:await(shop, infinity)")
+		harness.Eval(t, newNode, "ok", "gonode_booter:await(shop, infinity)")
 	})
 }
 
@@ -79,15 +79,15 @@ func TestOtherApplicationDoesNotHideRefusingMember(t *testing.T) {
 		harness.Eval(t, c.start("web", "#{basename => go}"), "ok", "gonode_booter:await(web, infinity)")
 		old := c.Beam("old", func(o *beam.Options) { o.Cookie = "old" })
 
-		newcomer := c.start("new", "#{basename => go}")
-		harness.EvalWithin(t, newcomer, "['web@127.0.0.1']", "nodes()")
-		newcomer.Eval(t, "spawn(fun() -> gonode_booter:await(shop, infinity) end)")
+		newNode := c.start("new", "#{basename => go}")
+		harness.EvalWithin(t, newNode, "['web@127.0.0.1']", "nodes()")
+		newNode.Eval(t, "spawn(fun() -> gonode_booter:await(shop, infinity) end)")
 		harness.Eventually(t, "the node logs what it waits for, and what to do", func() bool {
-			_, advice, _ := strings.Cut(newcomer.Log(), "await_cluster is waiting for old@127.0.0.1")
+			_, advice, _ := strings.Cut(newNode.Log(), "await_cluster is waiting for old@127.0.0.1")
 			return strings.Contains(advice, "form_exclude")
 		})
 		old.Kill()
-		harness.EvalWithin(t, newcomer, "true", "lists:keymember(shop, 1, application:which_applications())")
+		harness.EvalWithin(t, newNode, "true", "lists:keymember(shop, 1, application:which_applications())")
 	})
 }
 

@@ -33,24 +33,24 @@ func askToConnect(t *testing.T, c *harness.Cluster, from *beam.Node, to ...strin
 	return answers
 }
 
-// A node joins while another Go node's visit connects it to b. If global learned b's names from a during that time, it
-// would monitor them over the visit, and forget them when that closes.
-func TestJoinDuringVisitLosesNoGlobalName(t *testing.T) {
+// A node joins while it has a hidden connection to b, which another Go node has asked for. If global learned b's names from a
+// during that time, it would monitor them over that connection, and forget them when it closes.
+func TestJoinDuringHiddenConnectionLosesNoGlobalName(t *testing.T) {
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
-		a, b, slow, newcomer := c.Beam("a"), c.Beam("b"), c.Beam("slow"), c.Beam("newcomer")
-		nodes := []*beam.Node{a, b, slow, newcomer}
+		a, b, slow, newNode := c.Beam("a"), c.Beam("b"), c.Beam("slow"), c.Beam("new")
+		nodes := []*beam.Node{a, b, slow, newNode}
 		for _, n := range nodes {
 			recordDowns(t, n)
 		}
 		harness.Eval(t, a, "true", "net_kernel:connect_node('b@127.0.0.1')")
 		awaitNames(t, []*beam.Node{a, b})
-		harness.Eval(t, newcomer, "true", "net_kernel:hidden_connect_node('b@127.0.0.1')")
+		harness.Eval(t, newNode, "true", "net_kernel:hidden_connect_node('b@127.0.0.1')")
 		require.NoError(t, slow.Stop()) // the join lasts until this node continues
 
-		answers := askToConnect(t, c, newcomer, "a", "b", "slow")
-		harness.EvalWithin(t, newcomer, "['a@127.0.0.1']", "nodes()")
-		newcomer.Eval(t, "gonode_test:wait(fun() -> length(global:registered_names()) > 1 end, 500)") // time for global to act
-		harness.Eval(t, newcomer, "true", "erlang:disconnect_node('b@127.0.0.1')")
+		answers := askToConnect(t, c, newNode, "a", "b", "slow")
+		harness.EvalWithin(t, newNode, "['a@127.0.0.1']", "nodes()")
+		newNode.Eval(t, "gonode_test:wait(fun() -> length(global:registered_names()) > 1 end, 500)") // time for global to act
+		harness.Eval(t, newNode, "true", "erlang:disconnect_node('b@127.0.0.1')")
 		require.NoError(t, slow.Cont())
 		harness.Receive(t, answers)
 		awaitMesh(t, nodes)

@@ -107,9 +107,9 @@ func TestFormNamesMemberThatIsOutOfPorts(t *testing.T) {
 			spawn(fun() -> Caller ! lists:last([gen_udp:open(0) || _ <- lists:seq(1, 1100)]), timer:sleep(infinity) end),
 			receive Last -> Last end`)
 
-		newcomer := c.Beam("new")
+		newNode := c.Beam("new")
 		harness.Eventually(t, "the Go node names the cause", func() bool {
-			pairs := g.Discovery().Explain(newcomer.Name()).Apart
+			pairs := g.Discovery().Explain(newNode.Name()).Apart
 			return len(pairs) == 1 && strings.Contains(pairs[0].Reason, "port table")
 		})
 	})

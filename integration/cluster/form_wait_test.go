@@ -95,11 +95,11 @@ func timeBoots(t *testing.T, on network, byDNS bool) {
 		}
 		library(&options)
 		server.Set(t, records...)
-		newcomer := beam.Start(t, options)
-		harness.EvalWithin(t, newcomer, "true", "is_integer(persistent_term:get(waited, none))")
-		t.Logf("the application had its cluster after %s ms", newcomer.Eval(t, "persistent_term:get(waited)"))
+		newNode := beam.Start(t, options)
+		harness.EvalWithin(t, newNode, "true", "is_integer(persistent_term:get(waited, none))")
+		t.Logf("the application had its cluster after %s ms", newNode.Eval(t, "persistent_term:get(waited)"))
 		server.Set(t, records[:4]...)
-		newcomer.Kill()
+		newNode.Kill()
 		h.awaitSizes(*formNodes)
 	}
 }

@@ -72,7 +72,7 @@ func TestNewNodesJoinDespiteSilentMembers(t *testing.T) {
 			anchor, restarted, stopped := s.names[0], s.names[1], s.names[2]
 			silent := slices.Clone(s.names[3 : 4+s.choose.IntN(3)])
 			s.do(pick(s, "silence", "freeze"), silent...)
-			newcomers := []string{fmt.Sprint("x", round), fmt.Sprint("y", round)}
+			newNodes := []string{fmt.Sprint("x", round), fmt.Sprint("y", round)}
 			switch s.choose.IntN(5) {
 			case 0:
 				s.do("restart")
@@ -80,7 +80,7 @@ func TestNewNodesJoinDespiteSilentMembers(t *testing.T) {
 				s.do("kill", restarted)
 				s.wait(minBootTime)
 				s.names = slices.Delete(s.names, 1, 2)
-				newcomers = append(newcomers, restarted)
+				newNodes = append(newNodes, restarted)
 			case 2:
 				s.after(s.upTo(5*time.Second), func() { s.kill(s.nodes[stopped], false) })
 				s.names = slices.Delete(s.names, 2, 3)
@@ -89,10 +89,10 @@ func TestNewNodesJoinDespiteSilentMembers(t *testing.T) {
 				s.do("gone", silent...)
 				s.do("restart")
 			}
-			s.do("start", append(newcomers, "awaits=true")...)
-			s.names = append(s.names, newcomers...)
+			s.do("start", append(newNodes, "awaits=true")...)
+			s.names = append(s.names, newNodes...)
 			s.wait(0)
-			s.requireJoinWithin(12*time.Second, newcomers, s.nodes[anchor])
+			s.requireJoinWithin(12*time.Second, newNodes, s.nodes[anchor])
 
 			s.wait(s.upTo(20 * time.Second))
 			s.do("resume", silent...)
@@ -106,9 +106,9 @@ func TestNewNodesJoinDespiteSilentMembers(t *testing.T) {
 }
 
 // requireJoinWithin lets new nodes wait for the cluster, as their applications would.
-func (s *scenario) requireJoinWithin(limit time.Duration, newcomers []string, member *beam) {
+func (s *scenario) requireJoinWithin(limit time.Duration, newNodes []string, member *beam) {
 	for end := s.now.Add(limit); s.now.Before(end); s.wait(100 * time.Millisecond) {
-		for _, name := range newcomers {
+		for _, name := range newNodes {
 			n := s.nodes[name]
 			if n.hasJoined {
 				continue
@@ -118,7 +118,7 @@ func (s *scenario) requireJoinWithin(limit time.Duration, newcomers []string, me
 			}
 		}
 	}
-	for _, name := range newcomers {
+	for _, name := range newNodes {
 		require.True(s.t, s.nodes[name].hasJoined, "%s is still waiting\n%s", name, s.history())
 	}
 }
