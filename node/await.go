@@ -10,7 +10,7 @@ import (
 	"gonode/internal/cluster/form"
 )
 
-// This file has the functions that gonode_events_await.erl calls.
+// This file has the functions that gonode_events_standing.erl calls.
 
 // maxAwaitChange limits how long awaitChange holds a call.
 const maxAwaitChange = 5 * time.Second
