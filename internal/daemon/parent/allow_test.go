@@ -59,7 +59,7 @@ func TestCheckIPFollowsTheParent(t *testing.T) {
 		require.NoError(t, parent.Node.Export("application", "get_env", func(_, _ gen.Atom, _ bool) bool { return checkIP.Load() }))
 		l := newAllowList(gen.Atom(parent.Name()))
 		l.start(t.Context(), n, nil)
-		local, remote := connFrom{address: "127.0.0.2"}, connFrom{address: "203.0.113.7"}
+		local, remote := connFrom{address: "127.0.0.1"}, connFrom{address: "203.0.113.7"}
 		require.True(t, l.allowsAddress(t.Context(), remote))
 
 		checkIP.Store(true)
