@@ -30,11 +30,25 @@ func Get() int {
 		}
 		port := reserved.unused[0]
 		reserved.unused = reserved.unused[1:]
-		if ln, err := listen(port); err == nil {
-			ln.Close()
+		if isFree(port) {
 			return port
 		}
 	}
+}
+
+func isFree(port int) bool {
+	ln, err := listen(port)
+	if err != nil {
+		return false
+	}
+	ln.Close()
+	// A process that another goroutine has just forked keeps a copy of the listener until it runs its program.
+	conn, err := net.Dial("tcp", ln.Addr().String())
+	if err != nil {
+		return true
+	}
+	conn.Close()
+	return false
 }
 
 func reserveBlock() {
