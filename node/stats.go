@@ -8,10 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/dist"
-	"gonode/node/internal/peers"
+	"gonode/etf"
 	"gonode/node/internal/process"
 )
 
@@ -24,7 +22,7 @@ type Stats struct {
 	// unreachable. Nodes that have been connected are present even if their count is 0. After the first 500
 	// nodes, the rest are counted together as "other". Messages that had been handed to a connection before
 	// it was lost are not counted, because they may have arrived.
-	Lost map[gen.Atom]uint64
+	Lost map[etf.Atom]uint64
 
 	Refused  uint64 // monitors, links and calls refused because a peer exceeded its limit
 	Rejected uint64 // service calls rejected with {error, overloaded}
@@ -49,7 +47,7 @@ type Stats struct {
 	// Reconnects is the number of times a peer other than a visitor has reconnected.
 	Reconnects uint64
 
-	Downs map[gen.Atom]uint64 // closed connections, by the reason in the nodedown event
+	Downs map[etf.Atom]uint64 // closed connections, by the reason in the nodedown event
 
 	dist.Stats // totals for all connections, open and closed
 
@@ -69,24 +67,32 @@ type Stats struct {
 	CertificateExpires time.Time // when the node's TLS certificate expires; zero if there is none
 }
 
-// CallStats counts the calls to a service or a function. It has these fields:
-//
-//	Results map[string]uint64        // finished calls by result: ok, error, panic, overloaded or canceled
-//	Running int                      // calls that are currently running
-//	Waiting int                      // calls that are waiting for one of the service's workers
-//	Time    time.Duration            // total duration of the finished calls, from request to reply
-//	Within  map[time.Duration]uint64 // cumulative histogram: number of calls that took at most each duration
-//	Nodes   map[etf.Atom]uint64      // finished calls by caller's node, or by destination node in Outgoing
-//
-// After the first 500 names, the rest are counted together under "other", as are calls rejected because of
-// Config.MaxCalls. Outgoing calls made with [NoConnect] are not counted, because they usually come from
-// monitoring.
-type CallStats = process.CallStats
+// CallStats counts the calls to a service or a function. After the first 500 names, the rest are counted together under
+// "other", as are calls rejected because of Config.MaxCalls. Outgoing calls made with [NoConnect] are not counted, because
+// they usually come from monitoring.
+type CallStats struct {
+	Results map[string]uint64        // finished calls by result: ok, error, panic, overloaded or canceled
+	Running int                      // calls that are currently running
+	Waiting int                      // calls that are waiting for one of the service's workers
+	Time    time.Duration            // total duration of the finished calls, from request to reply
+	Within  map[time.Duration]uint64 // cumulative histogram: number of calls that took at most each duration
+	Nodes   map[etf.Atom]uint64      // finished calls by caller's node, or by destination node in Outgoing
+}
+
+func callStats(byName map[string]process.CallStats) map[string]CallStats {
+	converted := make(map[string]CallStats, len(byName))
+	for name, stats := range byName {
+		converted[name] = CallStats(stats)
+	}
+	return converted
+}
 
 // Stats returns the current counters. They are not read atomically, so they may not add up exactly.
 func (n *Node) Stats() Stats {
 	connections := n.peers.Totals()
 	dropped := &n.processes.Counters
+	services := n.processes.Services.Stats()
+	n.services.AddLoad(services)
 	st := Stats{
 		Undelivered: dropped.Undelivered.Load(),
 		MailboxFull: dropped.MailboxFull.Load(),
@@ -102,13 +108,12 @@ func (n *Node) Stats() Stats {
 		Dials:       int(n.dials.Load()),
 		Calls:       n.processes.Jobs.Running(),
 
-		Services:  n.processes.Services.Stats(),
-		Functions: n.processes.Functions.Stats(),
-		Outgoing:  n.processes.Outgoing.Stats(),
+		Services:  callStats(services),
+		Functions: callStats(n.processes.Functions.Stats()),
+		Outgoing:  callStats(n.processes.Outgoing.Stats()),
 
 		CertificateExpires: n.tls.Expires(),
 	}
-	n.services.AddLoad(st.Services)
 	st.HandshakesIn, st.HandshakesOut, st.CrowdedOut, st.Handshaking = n.peers.Handshakes()
 	return st
 }
@@ -127,13 +132,13 @@ func (s Stats) Unfinished() string {
 	return cmp.Or(strings.Join(calls, ", "), "none")
 }
 
-// Past summarizes the connection history of a peer. It has these fields:
-//
-//	Connects uint64    // number of connections, including the current one; 0 if the node is unknown
-//	Down     time.Time // when the last connection was closed; zero if none has been
-//	Reason   etf.Atom  // why the last connection was closed, as in the nodedown event
-//	Err      error     // the error that closed it; may be nil
-type Past = peers.Past
+// Past summarizes the connection history of a peer.
+type Past struct {
+	Connects uint64    // number of connections, including the current one; 0 if the node is unknown
+	Down     time.Time // when the last connection was closed; zero if none has been
+	Reason   etf.Atom  // why the last connection was closed, as in the nodedown event
+	Err      error     // the error that closed it; may be nil
+}
 
 // Past returns the connection history of the named node. Histories are kept for about 4,000 nodes.
-func (n *Node) Past(name string) Past { return n.peers.Past(gen.Atom(name)) }
+func (n *Node) Past(name string) Past { return Past(n.peers.Past(etf.Atom(name))) }
