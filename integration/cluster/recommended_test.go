@@ -61,12 +61,12 @@ func TestRecommendedSetUpsPageOnlyForCrash(t *testing.T) {
 	})
 }
 
-// TestSecondTopologyWatchesExcludedNode follows the recipe in docs/forming.md. Of two excluded nodes, legacy connects by itself,
+// TestSecondTopologyWatchesExcludedNode follows the recipe in docs/paging.md. Of two excluded nodes, legacy connects by itself,
 // and batch never connects. Only the loss of legacy's connection may page.
 func TestSecondTopologyWatchesExcludedNode(t *testing.T) {
 	needs.Long(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
-		_, section, _ := strings.Cut(harness.ReadFile(t, "docs/forming.md"), "\n### Excluded nodes\n")
+		_, section, _ := strings.Cut(harness.ReadFile(t, "docs/paging.md"), "\n### Excluded nodes\n")
 		local := strings.NewReplacer("dns, query: shop.internal", "local-epmd", "10.1.2.7", "127.0.0.1")
 		s := &setUp{Cluster: c}
 		flags := "-f " + s.write("gonode.yaml", local.Replace(manual.Blocks(section, "yaml")[0]))
@@ -152,7 +152,7 @@ func (s *setUp) separateTopologies() *beam.Node {
 	return jobs
 }
 
-// excludedNodes has one node that never joins, and one that is taken out of the cluster as docs/forming.md describes.
+// excludedNodes has one node that never joins, and one that is taken out of the cluster as docs/troubleshooting.md describes.
 func (s *setUp) excludedNodes() *beam.Node {
 	configure := func(patterns string) string {
 		return s.write("gonode.yaml", "topologies: {shop: {strategy: local-epmd, form: true, form_exclude: ["+patterns+"]}}")
