@@ -10,7 +10,7 @@ import (
 	"gonode/internal/cluster/form"
 )
 
-// This file has the functions that gonode_events_standing.erl calls.
+// This file has the functions that gonode_events_standing.erl and gonode_events_stage.erl call.
 
 // maxAwaitChange limits how long awaitChange holds a call.
 const maxAwaitChange = 5 * time.Second
@@ -18,6 +18,11 @@ const maxAwaitChange = 5 * time.Second
 func (n *Node) awaitCluster(ctx context.Context, hasJoined bool) etf.Tuple {
 	caller, _ := Caller(ctx)
 	return standingTerm(n.engine.Await(string(caller.Node), hasJoined))
+}
+
+func (n *Node) wentOn(ctx context.Context) {
+	caller, _ := Caller(ctx)
+	n.engine.WentOn(string(caller.Node))
 }
 
 func (n *Node) awaitFirst(ctx context.Context) etf.Tuple {

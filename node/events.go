@@ -61,5 +61,6 @@ func (n *Node) exportEventFunctions(module string, server gen.Atom) error {
 		n.defaults.Add(module, "await_cluster", n.awaitCluster),
 		n.defaults.Add(module, "await_first", n.awaitFirst),
 		n.defaults.Add(module, "await_change", n.awaitChange),
+		n.defaults.Add(module, "went_on", n.wentOn),
 	)
 }

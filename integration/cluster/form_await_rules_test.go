@@ -26,6 +26,9 @@ func TestAwaitClusterNeedsNoGoNodeWithoutDistributionOrBesideMember(t *testing.T
 		unnamed := c.Beam("unnamed", c.library, func(o *beam.Options) { o.Name = "" })
 		harness.Eval(t, unnamed, "ok", "{ok, _} = gonode_events:start_link(#{basename => go}), gonode_events:await_cluster(0)")
 
+		deaf := c.Beam("deaf", c.library, func(o *beam.Options) { o.Args = append(o.Args, "-dist_listen", "false") })
+		harness.Eval(t, deaf, "ok", "{ok, _} = gonode_events:start_link(#{basename => go}), gonode_events:await_cluster(0)")
+
 		member := c.start("member", "#{basename => go}")
 		former := c.GoNode("go", forming(named("member")...))
 		harness.Eval(t, member, "ok", "gonode_booter:await(shop, infinity)")
@@ -183,5 +186,30 @@ func TestWorkerDoesNotPassForPausedMember(t *testing.T) {
 		requireBootHoldup(t, b, "shop", "{waiting_for,['member@127.0.0.1']}")
 		require.NoError(t, member.Cont())
 		harness.Eval(t, b, "[billing]", "ok = gonode_booter:await(shop, infinity), global:registered_names()")
+	})
+}
+
+// No Go node runs, so b can join only through a. That has to work once a has gone on, and not while a may still try again.
+func TestNodeCountsAsWaitingUntilItGoesOn(t *testing.T) {
+	const (
+		retry = "Retry = fun() -> {error, _} = gonode_events:await_cluster(0), register(caller, self()), receive go_on -> ok end end, "
+		stage = "persistent_term:get({gonode_events, await_cluster})"
+	)
+	harness.EachRelease(t, func(t *testing.T, cluster *harness.Cluster) {
+		c := newAwaiting(cluster)
+		a, b := c.start("a", "#{basename => go}"), c.start("b", "#{basename => go}")
+		harness.Eval(t, b, "true", "net_kernel:connect_node('a@127.0.0.1')")
+		for application, boot := range map[string]string{"in_start": "Retry", "in_task": "fun() -> spawn(Retry), ok end"} {
+			a.Eval(t, retry+"spawn(fun() -> gonode_booter:boot("+application+", "+boot+") end)")
+			harness.EvalWithin(t, a, "true", "is_pid(whereis(caller))")
+			harness.Eval(t, b, "true", "{error, Reason} = gonode_booter:await(%s, 500), gonode_events:is_gonode_failure(Reason)", application)
+			a.Eval(t, "Caller = whereis(caller), unregister(caller), Caller ! go_on")
+			harness.Eval(t, b, "ok", "gonode_booter:await(%s, infinity)", application)
+			harness.EvalWithin(t, a, "went_on", stage)
+		}
+
+		harness.Eval(t, a, "ok", "gonode_booter:boot(crashes, fun() -> spawn(fun() -> exit(gonode_events:await_cluster(0)) end), ok end)")
+		harness.EvalWithin(t, a, "waiting", stage)
+		harness.Eval(t, b, "{error,no_forming_node}", "gonode_booter:await(crashes, 500)")
 	})
 }

@@ -65,7 +65,6 @@ case Version =/= 0 andalso lists:member(Self, nodes(connected)) of
 end,
 
 {Visible, Ignored, GoNodes, _} = Current = Connections(),
-Boot = persistent_term:get({gonode_events, await_cluster}, none),
 {Status, _} = init:get_status(),
 TickSeconds = case TickTime() of
     ignored -> 60;
@@ -82,7 +81,6 @@ end,
   no_auto_connect => lists:member(application:get_env(kernel, dist_auto_connect),
                                   [{ok, never}, {ok, once}]),
   has_booted => Status =:= started,
-  is_awaiting => Boot =/= none,
-  has_joined => Boot =:= joined,
+  stage => persistent_term:get({gonode_events, await_cluster}, ''),
   tick_time => TickSeconds * 1000,
   release => list_to_integer(erlang:system_info(otp_release))}.

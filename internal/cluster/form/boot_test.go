@@ -111,7 +111,8 @@ func (w *world) confirmedStanding(rules *Rules, n *beam) Standing {
 		}
 		return evidence
 	}
-	standing, verdict := rules.Confirm(n.name, rules.Await(n.name, false), gather, w.now)
+	rules.SetStage(n.name, StageWaiting)
+	standing, verdict := rules.Confirm(n.name, rules.Await(n.name), gather, w.now)
 	if verdict.Search == nil {
 		return standing
 	}
@@ -133,7 +134,7 @@ func (w *world) confirmedStanding(rules *Rules, n *beam) Standing {
 func (w *world) goOn(n *beam) {
 	n.hasJoined = true
 	for _, rules := range w.rules {
-		rules.Await(n.name, true)
+		rules.SetStage(n.name, StageJoined)
 	}
 }
 

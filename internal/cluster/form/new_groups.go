@@ -16,7 +16,7 @@ const lookAroundFor = time.Second
 
 // wasInCluster reports whether n has been part of a cluster since it started.
 func (n *node) wasInCluster() bool {
-	return n.hasJoined || n.clusteredAs != 0 && n.clusteredAs == n.view.ID
+	return n.hasJoined() || n.clusteredAs != 0 && n.clusteredAs == n.view.ID
 }
 
 // noteNewness sets g.isNew, and records which of its members are part of a cluster.

@@ -311,7 +311,8 @@ func (w *world) run(command string, args []string) (string, error) {
 // await asks the first Go node as gonode_events:await_cluster/1 does.
 func (w *world) await(n *beam) Standing {
 	w.rules[0].Update(w.listings(), w.now)
-	standing := w.rules[0].Await(n.name, n.hasJoined)
+	w.rules[0].SetStage(n.name, StageWaiting)
+	standing := w.rules[0].Await(n.name)
 	if standing.State == StateFirst || standing.State == StateJoined {
 		w.goOn(n)
 	}

@@ -341,7 +341,9 @@ func (n *beam) view() View {
 
 		NoAutoConnect: n.manual,
 		HasBooted:     !n.awaits || n.hasJoined,
-		HasJoined:     n.hasJoined,
+	}
+	if n.hasJoined {
+		v.Stage = StageJoined
 	}
 	for _, other := range n.sees {
 		if !other.hidden {

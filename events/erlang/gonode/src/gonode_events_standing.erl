@@ -5,17 +5,11 @@
 %% The peers may have no library, so they are only asked to run functions of OTP.
 -module(gonode_events_standing).
 
--export([check/3, await_change/2, record_waiting/1, record_joined/2]).
--export_type([application/0, expect/0, holdup/0, standing/0]).
-
-%% These persistent terms are waiting or joined, once a call has begun. Go nodes read the first one,
-%% which is about any application, so that one that has restarted knows which nodes are the cluster.
--define(NODE_STAGE, {gonode_events, await_cluster}).
--define(STAGE(Application), {gonode_events, await_cluster, Application}).
+-export([check/3, await_change/2]).
+-export_type([expect/0, holdup/0, standing/0]).
 
 -define(CALL_TIMEOUT, 1000).
 
--type application() :: {ok, atom()} | undefined.
 -type expect() :: pos_integer() | infinity.
 -type holdup() :: no_forming_node | {waiting_for | too_few_nodes, [node()]}.
 
@@ -23,45 +17,28 @@
 %% With leave, this node has to disconnect from its peers, because it keeps them from booting.
 -type standing() :: {connected, Peers :: [node()], Silent :: [node()]} | {leave, holdup()} | holdup().
 
--spec record_waiting(application()) -> ok.
-record_waiting(Application) ->
-    Unset = [Key || Key <- [?NODE_STAGE, ?STAGE(Application)], persistent_term:get(Key, none) =:= none],
-    lists:foreach(fun(Key) -> persistent_term:put(Key, waiting) end, Unset).
-
--spec record_joined(application(), [node()]) -> ok.
-record_joined(Application, GoNodes) ->
-    persistent_term:put(?NODE_STAGE, joined),
-    persistent_term:put(?STAGE(Application), joined),
-    erpc:multicast(GoNodes, cluster_events, await_cluster, [true]).
-
 %% Returns true as soon as the Go node would respond differently, or false after Time milliseconds.
 -spec await_change(node(), non_neg_integer()) -> boolean().
 await_change(GoNode, Time) ->
     erpc:multicall([GoNode], cluster_events, await_change, [Time], Time + ?CALL_TIMEOUT) =:= [{ok, true}].
 
--spec check([node()], application(), expect()) -> standing().
+-spec check([node()], gonode_events_stage:application(), expect()) -> standing().
 check(GoNodes, Application, Expect) ->
-    HasJoined = persistent_term:get(?NODE_STAGE) =:= joined,
+    HasJoined = persistent_term:get(gonode_events_stage:key()) =:= joined,
     case ask_go_nodes(GoNodes, await_cluster, [HasJoined]) of
         {joined, Peers, Silent} when Application =:= undefined ->
             {connected, Peers, Silent}; % without an application, any member counts
         {State, Peers, Silent} = Response ->
             case all_stages(Application, common(Peers, nodes())) of
                 {[], Waiting} when State =:= first -> start(Response, Waiting, Expect);
-                {[], Waiting} -> start(ask_if_first(GoNodes, Response), Waiting, Expect);
+                {[], Waiting} -> % it has joined only other applications, so its own may run elsewhere
+                    start(ask_go_nodes(GoNodes, await_first, []), Waiting, Expect);
                 {_Members, _Waiting} -> {connected, Peers, Silent}
             end;
         {certain, Holdup} -> % a peer that has never waited may be a mere worker
             join(split(recorded_stages(Application, common(known(), nodes()))), Holdup);
         {uncertain, Holdup} ->
             join(all_stages(Application, common(known(), nodes())), Holdup)
-    end.
-
-%% This node has joined only other applications, so its own may be running elsewhere.
-ask_if_first(GoNodes, Joined) ->
-    case ask_go_nodes(GoNodes, await_first, []) of
-        {uncertain, no_forming_node} -> Joined;
-        Response -> Response
     end.
 
 %% Returns the standing of a node that would start a cluster with the nodes that are waiting.
@@ -112,10 +89,11 @@ doubts(_Result) -> [].
 
 all_stages(Application, Peers) ->
     Recorded = recorded_stages(Application, Peers),
-    split(Recorded ++ stages_without_record(Application, [Node || {Node, none} <- Recorded])).
+    Unrecorded = [Node || {Node, Stage} <- Recorded, Stage =:= none orelse Stage =:= went_on],
+    split(Recorded ++ stages_without_record(Application, Unrecorded)).
 
 recorded_stages(Application, Peers) ->
-    results([node() | Peers], persistent_term, get, [?STAGE(Application), none]).
+    results([node() | Peers], persistent_term, get, [gonode_events_stage:key(Application), none]).
 
 %% Returns the nodes on which the application is a member of the cluster, and those on which it is
 %% waiting. A node that is shutting down may still have the singleton, but can't pass on its state.
@@ -124,14 +102,15 @@ split(Stages) ->
     {[Node || {Node, {Status, _}} <- Statuses, Status =/= stopping],
      lists:sort([Node || {Node, waiting} <- Stages])}.
 
-%% In a first rollout, the members run the application without this call. It makes a node a member
-%% as soon as it has finished starting, unless that node is waiting.
+%% An application may run without this call, as in a first rollout, or go on after a timeout. It
+%% makes a node a member as soon as it has finished starting, unless that node is waiting.
 stages_without_record(undefined, _Nodes) ->
     [];
 stages_without_record({ok, Name}, Nodes) ->
     Applications = results(Nodes, application, which_applications, []),
     Running = [Node || {Node, List} <- Applications, lists:keymember(Name, 1, List)],
-    results(Running, persistent_term, get, [?NODE_STAGE, joined]).
+    Stages = results(Running, persistent_term, get, [gonode_events_stage:key(), none]),
+    [{Node, case Stage of waiting -> waiting; _ -> joined end} || {Node, Stage} <- Stages].
 
 %% Unlike nodes(), this omits Go nodes, other global groups, and nodes without global. Some of those
 %% hang up on an erpc request.
