@@ -17,7 +17,7 @@ var ErrNoNodes = errors.New("no Erlang node is connected")
 
 // Register registers a local process under a global name, which can be any term. Note that the string "geo"
 // is a binary in Erlang, whereas etf.Atom("geo") is an atom. If any connected node knows another process by that name,
-// the error wraps gen.ErrTaken. A process can have several names, and registering one of them again succeeds.
+// the error wraps [node.ErrNameTaken]. A process can have several names, and registering one of them again succeeds.
 // A standby must retry Register, even right after the owner has exited, because some nodes may still list the owner.
 //
 // The process keeps the name until it exits or an Erlang node unregisters or reassigns the name, no matter which nodes
@@ -65,7 +65,7 @@ func exportResolver(n *node.Node) error {
 }
 
 // Whereis returns the process that any connected node knows by a global name. If there is none, the error wraps
-// gen.ErrProcessUnknown. Once a node has responded, Whereis waits about a second at most for nodes that hang.
+// [node.ErrNoProcess]. Once a node has responded, Whereis waits about a second at most for nodes that hang.
 func Whereis(ctx context.Context, n *node.Node, name any) (gen.PID, error) {
 	var owner gen.PID
 	outcome := ErrNoNodes

@@ -68,7 +68,7 @@ type Request struct {
 }
 
 // Reply sends the reply to the call. It blocks while the send queue for the caller's node is full. If the
-// call has already been answered or was canceled, Reply returns gen.ErrResponseIgnored, which is safe to
+// call has already been answered or was canceled, Reply returns [ErrReplyIgnored], which is safe to
 // ignore.
 func (r *Request) Reply(answer any) error {
 	return r.call.Reply(answer)
@@ -91,7 +91,7 @@ const (
 )
 
 // Mailbox starts a new mailbox and registers it under name, unless name is empty. If the name is already in
-// use, the error wraps gen.ErrTaken.
+// use, the error wraps [ErrNameTaken].
 func (n *Node) Mailbox(name string) (*Mailbox, error) {
 	m := &Mailbox{node: n, ended: make(chan struct{}), more: make(chan struct{}), account: n.queues.Account(n.cfg.maxUnread)}
 	if _, err := n.ergo.Start(gen.Atom(name), mailboxTarget{m}, ergo.Decoded); err != nil {

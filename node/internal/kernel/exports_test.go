@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/etf"
-	"gonode/node/internal/process"
+	"gonode/node/erlerr"
 )
 
 func TestExportedFunctionsReplyLikeRPC(t *testing.T) {
@@ -18,7 +18,7 @@ func TestExportedFunctionsReplyLikeRPC(t *testing.T) {
 		"add":    func(a, b int64) int64 { return a + b },
 		"ctx":    func(ctx context.Context, s string) (string, error) { return s + "!", ctx.Err() },
 		"fail":   func() error { return errors.New("broken") },
-		"term":   func() (int, error) { return 0, &process.ExitReason{Term: gen.Atom("enoent")} },
+		"term":   func() (int, error) { return 0, &erlerr.ExitReason{Term: gen.Atom("enoent")} },
 		"fine":   func() error { return nil },
 		"quiet":  func() {},
 		"two":    func() (int, string) { return 1, "x" },

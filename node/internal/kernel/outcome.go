@@ -8,6 +8,7 @@ import (
 	"ergo.services/ergo/gen"
 
 	"gonode/etf"
+	"gonode/node/erlerr"
 	"gonode/node/internal/process"
 )
 
@@ -24,7 +25,7 @@ func (c *Call) String() string {
 	return string(c.Module) + ":" + string(c.Function) + "/" + strconv.Itoa(len(c.Args))
 }
 
-// Arguments decodes the arguments for f.Call. If they have the wrong types, the error is a *process.Exception, whose
+// Arguments decodes the arguments for f.Call. If they have the wrong types, the error is a *erlerr.Exception, whose
 // text shows the terms in Erlang's syntax if erlangSyntax is set.
 func (c Call) Arguments(f *Func, erlangSyntax bool) ([]reflect.Value, error) {
 	args := make([]reflect.Value, 1, len(c.Args)+1)
@@ -46,10 +47,10 @@ func (c Call) Arguments(f *Func, erlangSyntax bool) ([]reflect.Value, error) {
 }
 
 // badarg returns the exception for invalid arguments. The text of err goes into the stack frame, like Erlang's error_info.
-func (c Call) badarg(err error) *process.Exception {
+func (c Call) badarg(err error) *process.Badarg {
 	why := etf.Tuple{gen.Atom("cause"), []byte(err.Error())}
 	stack := etf.List{etf.Tuple{c.Module, c.Function, c.Args, etf.List{why}}}
-	return process.Badarg(stack, err)
+	return process.NewBadarg(stack, err)
 }
 
 // Outcome converts the results of the function, or the error from Arguments, to an Outcome.
@@ -57,8 +58,8 @@ func (c Call) Outcome(value any, err error) Outcome {
 	if err == nil {
 		return Outcome{Result: value}
 	}
-	if e, ok := errors.AsType[*process.Exception](err); ok && process.BadargCause(e) != nil {
-		return Outcome{Exception: e, Err: process.BadargCause(e)}
+	if badarg, ok := errors.AsType[*process.Badarg](err); ok {
+		return Outcome{Exception: badarg.Exception, Err: badarg.Cause}
 	}
 	if unsupported, ok := errors.AsType[Unsupported](err); ok {
 		return c.unsupported(unsupported)
@@ -69,18 +70,18 @@ func (c Call) Outcome(value any, err error) Outcome {
 // Outcome is the result of a function call: a value or an exception.
 type Outcome struct {
 	Result    any
-	Exception *process.Exception // nil if the function returned
-	Err       error              // the error from the function, or from decoding its arguments
+	Exception *erlerr.Exception // nil if the function returned
+	Err       error             // the error from the function, or from decoding its arguments
 }
 
 // isUndefined reports whether the call has failed because the function is not exported.
 func (o Outcome) isUndefined() bool {
-	return o.Exception != nil && errors.Is(o.Exception, process.ErrUndef)
+	return o.Exception != nil && errors.Is(o.Exception, erlerr.ErrUndef)
 }
 
 // Unavailable is the outcome of a call that arrives before the program has exported its functions. To the caller, the
 // node appears to be down.
-var Unavailable = Outcome{Exception: &process.Exception{Class: process.ClassExit, Reason: gen.Atom("noconnection")}}
+var Unavailable = Outcome{Exception: &erlerr.Exception{Class: erlerr.ClassExit, Reason: gen.Atom("noconnection")}}
 
 // Undefined returns the outcome of calling a function that is not exported. That is undef, or notsup for a call to a fun,
 // which arrives as erlang:apply/2. The stack trace omits the fun, because funs can be large.
@@ -133,7 +134,7 @@ func (c Call) unsupported(err Unsupported) Outcome {
 
 func (c Call) failed(reason gen.Atom) Outcome {
 	stack := etf.List{etf.Tuple{c.Module, c.Function, c.Args, etf.List{}}}
-	return Outcome{Exception: &process.Exception{Class: process.ClassError, Reason: reason, Stack: stack}}
+	return Outcome{Exception: &erlerr.Exception{Class: erlerr.ClassError, Reason: reason, Stack: stack}}
 }
 
 // reason returns the exit reason of the process that runs the function. tag is the reference of erpc:call/4, or nil.
@@ -150,9 +151,9 @@ func (o Outcome) exit() any {
 	switch {
 	case e == nil:
 		return process.ReasonTerm(o.Err)
-	case e.Class == process.ClassExit:
+	case e.Class == erlerr.ClassExit:
 		return e.Reason
-	case e.Class == process.ClassThrow:
+	case e.Class == erlerr.ClassThrow:
 		return etf.Tuple{etf.Tuple{gen.Atom("nocatch"), e.Reason}, e.Stack}
 	}
 	return etf.Tuple{e.Reason, e.Stack}
@@ -167,8 +168,8 @@ func (o Outcome) erpc(ref any) any {
 		return etf.Tuple{ref, gen.Atom("return"), o.Result}
 	case e == Unavailable.Exception:
 		return e.Reason
-	case e.Class == process.ClassError && e.Stack != nil:
-		return etf.Tuple{ref, process.ClassError, e.Reason, e.Stack}
+	case e.Class == erlerr.ClassError && e.Stack != nil:
+		return etf.Tuple{ref, erlerr.ClassError, e.Reason, e.Stack}
 	}
 	return etf.Tuple{ref, e.Class, e.Reason}
 }
@@ -182,7 +183,7 @@ func (o Outcome) RPC() any {
 	case Unavailable.Exception:
 		return etf.Tuple{gen.Atom("badrpc"), gen.Atom("nodedown")}
 	}
-	if e.Class == process.ClassThrow {
+	if e.Class == erlerr.ClassThrow {
 		return e.Reason
 	}
 	return etf.Tuple{gen.Atom("badrpc"), etf.Tuple{gen.Atom("EXIT"), o.exit()}}

@@ -10,6 +10,7 @@ import (
 
 	"gonode/dist"
 	"gonode/etf"
+	"gonode/node/erlerr"
 	"gonode/node/internal/peers"
 	"gonode/node/internal/process"
 )
@@ -172,7 +173,7 @@ func (s *spawn) parseArgs() (invalid *Outcome) {
 }
 
 func badRequest(err error) *Outcome {
-	return &Outcome{Exception: &process.Exception{Class: process.ClassExit, Reason: gen.Atom("badarg")}, Err: err}
+	return &Outcome{Exception: &erlerr.Exception{Class: erlerr.ClassExit, Reason: gen.Atom("badarg")}, Err: err}
 }
 
 // parseApply parses [Module, Function, Args]. Invalid values cause the same exceptions as on an Erlang node.
@@ -180,7 +181,7 @@ func parseApply(terms []etf.Raw) (call Call, invalid *Outcome) {
 	if err := errors.Join(terms[0].Unmarshal(&call.Module), terms[1].Unmarshal(&call.Function)); err != nil {
 		// Module or Function isn't an atom. It may be a fun, for example.
 		reason := etf.Tuple{gen.Atom("erpc"), gen.Atom("badarg")}
-		return call, &Outcome{Exception: &process.Exception{Class: process.ClassError, Reason: reason}, Err: err}
+		return call, &Outcome{Exception: &erlerr.Exception{Class: erlerr.ClassError, Reason: reason}, Err: err}
 	}
 	var args []etf.Raw
 	if err := terms[2].Unmarshal(&args); err != nil {

@@ -9,12 +9,13 @@ import (
 
 	"gonode/etf"
 	"gonode/internal/util/safe"
+	"gonode/node/erlerr"
 )
 
 // Crash is the error for user code that has panicked or called runtime.Goexit.
 type Crash struct {
-	*Exception             // what the caller receives
-	Fault      *safe.Fault // the details for the log
+	*erlerr.Exception             // what the caller receives
+	Fault             *safe.Fault // the details for the log
 }
 
 // Unwrap returns the Exception.
@@ -66,7 +67,7 @@ func Crashed(err error) error {
 		}})
 	}
 	reason := etf.Tuple{gen.Atom("panic"), []byte(fmt.Sprint(fault.Value))}
-	return &Crash{&Exception{Class: ClassError, Reason: reason, Stack: stack}, fault}
+	return &Crash{&erlerr.Exception{Class: erlerr.ClassError, Reason: reason, Stack: stack}, fault}
 }
 
 // truncateAtom truncates a function name to the maximum length of an atom.
@@ -74,7 +75,7 @@ func truncateAtom(s string) string { return s[:min(len(s), 255)] }
 
 // Unencodable returns the exception to raise if err means that a value can't be encoded, either because one of its
 // methods crashed or because it has no representation as a term. For other errors, it returns nil.
-func Unencodable(err error) *Exception {
+func Unencodable(err error) *erlerr.Exception {
 	if crash, ok := err.(*Crash); ok {
 		return crash.Exception
 	}
@@ -82,7 +83,7 @@ func Unencodable(err error) *Exception {
 		return nil
 	}
 	reason := etf.Tuple{gen.Atom("bad_return_value"), errorText(err)}
-	return &Exception{Class: ClassError, Reason: reason, Stack: etf.List{}}
+	return &erlerr.Exception{Class: erlerr.ClassError, Reason: reason, Stack: etf.List{}}
 }
 
 // IsUnsendable reports whether err means that a term can't be encoded.

@@ -11,6 +11,7 @@ import (
 
 	"gonode/etf"
 	"gonode/internal/util/safe"
+	"gonode/node/erlerr"
 )
 
 // faulty is an error whose Unwrap method panics on a nil pointer.
@@ -45,7 +46,7 @@ func TestContainAlwaysCallsItsDoneCallback(t *testing.T) {
 			}
 			crash, ok := err.(*Crash)
 			require.True(t, ok, err)
-			require.ErrorIs(t, err, ErrPanic)
+			require.ErrorIs(t, err, erlerr.ErrPanic)
 			require.Equal(t, etf.Tuple{gen.Atom("panic"), []byte(test.panic)}, crash.Reason)
 			require.Contains(t, etf.Format(crash.Stack), "crash_test.go")
 			require.Contains(t, crash.Fault.Stack.String(), "crash_test.go")

@@ -10,6 +10,7 @@ import (
 
 	"gonode/dist"
 	"gonode/internal/util/safe"
+	"gonode/node/erlerr"
 	"gonode/node/internal/peers"
 )
 
@@ -148,7 +149,7 @@ func (j *Job) Finish(reason error) {
 
 // Discard ends a Job that was not run.
 func (j *Job) Discard(reason gen.Atom) {
-	j.End(&ExitReason{Term: reason})
+	j.End(&erlerr.ExitReason{Term: reason})
 	j.table.Jobs.wg.Done()
 }
 

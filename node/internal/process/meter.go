@@ -11,6 +11,7 @@ import (
 	"ergo.services/ergo/gen"
 
 	"gonode/etf"
+	"gonode/node/erlerr"
 )
 
 // CallResult describes how a call ended.
@@ -177,7 +178,7 @@ func InboundResult(err error) CallResult {
 // OutboundResult classifies the error, which may be nil, of an outgoing call.
 func OutboundResult(err error) CallResult {
 	switch {
-	case errors.Is(err, ErrPanic):
+	case errors.Is(err, erlerr.ErrPanic):
 		return CallPanicked
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded), errors.Is(err, gen.ErrTimeout):
 		return CallCanceled

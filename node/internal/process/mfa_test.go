@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/etf"
+	"gonode/node/erlerr"
 )
 
 func TestUndefNamesTheMissingFunction(t *testing.T) {
@@ -18,6 +19,6 @@ func TestUndefNamesTheMissingFunction(t *testing.T) {
 	} {
 		term, err := etf.ParseText(stack)
 		require.NoError(t, err)
-		require.EqualError(t, &Exception{Class: ClassError, Reason: gen.Atom("undef"), Stack: term.(etf.List)}, want)
+		require.EqualError(t, &erlerr.Exception{Class: erlerr.ClassError, Reason: gen.Atom("undef"), Stack: term.(etf.List)}, want)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/etf"
+	"gonode/node/erlerr"
 )
 
 func TestExitReasonMatchesErgoErrors(t *testing.T) {
@@ -17,15 +18,15 @@ func TestExitReasonMatchesErgoErrors(t *testing.T) {
 		"noproc": gen.ErrProcessUnknown, "noconnection": gen.ErrNoConnection,
 		"kill": gen.TerminateReasonKill, "killed": gen.TerminateReasonKill, "{oops, 1}": nil,
 	} {
-		reason := &ExitReason{Term: parse(t, term)}
+		reason := &erlerr.ExitReason{Term: parse(t, term)}
 		for _, err := range known {
 			require.Equal(t, err == want, errors.Is(reason, err), "%s %v", term, err)
 		}
 	}
-	oops := &ExitReason{Term: parse(t, "{oops, 1}")}
-	require.ErrorIs(t, oops, &ExitReason{Term: parse(t, "{oops, 1}")})
-	require.NotErrorIs(t, oops, &ExitReason{Term: parse(t, "{oops, 2}")})
-	require.NotErrorIs(t, oops, (*ExitReason)(nil))
+	oops := &erlerr.ExitReason{Term: parse(t, "{oops, 1}")}
+	require.ErrorIs(t, oops, &erlerr.ExitReason{Term: parse(t, "{oops, 1}")})
+	require.NotErrorIs(t, oops, &erlerr.ExitReason{Term: parse(t, "{oops, 2}")})
+	require.NotErrorIs(t, oops, (*erlerr.ExitReason)(nil))
 }
 
 func TestErrorReplyEncodesNilPointerAsError(t *testing.T) {
@@ -40,7 +41,7 @@ func TestErrorReplyEncodesNilPointerAsError(t *testing.T) {
 
 // A caller must be able to tell a failure of the service from the failure of a call that the service has made.
 func TestErrorReplyMarksDownstreamFailures(t *testing.T) {
-	noproc, soldOut := &ExitReason{Term: gen.Atom("noproc")}, &etf.Error{Reason: gen.Atom("sold_out")}
+	noproc, soldOut := &erlerr.ExitReason{Term: gen.Atom("noproc")}, &etf.Error{Reason: gen.Atom("sold_out")}
 	for _, c := range []struct {
 		err  error
 		want string
@@ -75,9 +76,9 @@ func TestExceptionsAreFormattedAsInElixir(t *testing.T) {
 			'__struct__' => 'Elixir.Ecto.Changeset', errors => [{name, {<<"is taken">>, []}}]}}`: "(Ecto.InvalidChangesetError) invalid changeset: name is taken",
 		`#{message => <<"x">>}`: `exception error: #{message => <<"x">>}`,
 	} {
-		e := &Exception{Class: ClassError, Reason: parse(t, reason)}
+		e := &erlerr.Exception{Class: erlerr.ClassError, Reason: parse(t, reason)}
 		require.Equal(t, want, e.Error())
 	}
 	exit := parse(t, `{#{'__struct__' => 'Elixir.RuntimeError', '__exception__' => true, message => <<"oops">>}, []}`)
-	require.Equal(t, "(RuntimeError) oops", (&ExitReason{Term: exit}).Error())
+	require.Equal(t, "(RuntimeError) oops", (&erlerr.ExitReason{Term: exit}).Error())
 }

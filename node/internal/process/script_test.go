@@ -20,6 +20,7 @@ import (
 	"gonode/etf"
 	"gonode/internal/testkit/scripttest"
 	"gonode/internal/util/memory"
+	"gonode/node/erlerr"
 	"gonode/node/internal/kernel"
 	"gonode/node/internal/peers"
 	"gonode/node/internal/process"
@@ -134,7 +135,7 @@ func (w *world) runFunction(ctx context.Context, call kernel.Call, done func(ker
 		done(call.Undefined())
 	case etf.Convert(call.Args[0], &n) != nil:
 		stack := etf.List{etf.Tuple{call.Module, call.Function, call.Args, etf.List{}}}
-		done(kernel.Outcome{Exception: process.Badarg(stack, nil)})
+		done(kernel.Outcome{Exception: process.NewBadarg(stack, nil).Exception})
 	default:
 		done(kernel.Outcome{Result: 2 * n})
 	}
@@ -368,7 +369,7 @@ func (w *world) runRemote(from gen.PID, verb string, args []string) error {
 	case "returns": // the most recently spawned function returns
 		return w.finishSpawn(from, etf.Tuple{w.spawn.Message.(etf.List)[0], gen.Atom("return"), w.term(args)})
 	case "raises":
-		return w.finishSpawn(from, etf.Tuple{w.spawn.Message.(etf.List)[0], process.ClassError, w.term(args), etf.List{}})
+		return w.finishSpawn(from, etf.Tuple{w.spawn.Message.(etf.List)[0], erlerr.ClassError, w.term(args), etf.List{}})
 	case "links":
 		sig.Kind = dist.KindLink
 	case "unlinks":
