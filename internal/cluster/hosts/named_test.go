@@ -35,7 +35,7 @@ func (n *network) Names(_ context.Context, host string) (nodes []epmd.Node, err 
 	}
 	n.asked[host]++
 	names, ok := n.names[host]
-	if !ok {
+	if !ok || names == "down" {
 		return nil, errors.New("no epmd there")
 	}
 	for _, name := range strings.Fields(names) {
@@ -86,7 +86,7 @@ func TestNamedPassesOnErrorOfPartialNodeSet(t *testing.T) {
 	})
 }
 
-func TestNamedResolvesGuessedNames(t *testing.T) {
+func TestNamedListsNodesOnEachHost(t *testing.T) {
 	for name, c := range map[string]struct {
 		find []strategy.Node
 		want string
@@ -97,9 +97,8 @@ func TestNamedResolvesGuessedNames(t *testing.T) {
 		"pattern":       {[]strategy.Node{{Name: "go@one", Basename: "shop-*"}}, "shop-1@one"},
 		"two patterns":  {[]strategy.Node{{Name: "go@one", Basename: "s*"}, {Name: "go@one", Basename: "w*"}}, "shop-1@one web@one"},
 		"address":       {[]strategy.Node{{Name: "go@one", Basename: "*", Address: "one:9100"}}, "go@one=one:9100"},
-		"without epmd":  {[]strategy.Node{{Name: "go@far", Basename: "*"}}, "go@far"},
-		"one is silent": {[]strategy.Node{{Name: "go@far", Basename: "s*"}, {Name: "go@one", Basename: "s*"}}, "shop-1@one | the names of the nodes on far are unknown: no epmd there"},
-		"all silent":    {[]strategy.Node{{Name: "go@far", Basename: "s*"}}, "(the names of the nodes on far are unknown: no epmd there)"},
+		"without epmd":  {[]strategy.Node{{Name: "go@far", Basename: "*"}}, "?@far"},
+		"one is silent": {[]strategy.Node{{Name: "go@far", Basename: "s*"}, {Name: "go@one", Basename: "s*"}}, "shop-1@one ?@far"},
 		"no match":      {[]strategy.Node{{Name: "go@one", Basename: "x*"}}, " | no node name matches basename; epmd lists shop-1, web"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -149,8 +148,11 @@ func TestNamedTracksChangesToHostsAndNodes(t *testing.T) {
 		epmds.set("one", "a c")
 		r.Until("a@one b@two c@one")
 
+		epmds.set("one", "down") // it may run other nodes by now
+		r.Until("a@one b@two c@one ?@one")
+
 		found <- strategy.Set{Nodes: []strategy.Node{one}}
-		r.Until("a@one c@one")
+		r.Until("a@one c@one ?@one")
 		epmds.polled()
 		time.Sleep(time.Minute)
 		require.Equal(t, []string{"one"}, epmds.polled(), "a host that is gone is no longer polled")
@@ -161,6 +163,15 @@ func TestNamedTracksChangesToHostsAndNodes(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.Empty(t, epmds.polled())
 	})
+}
+
+func TestNamedKeepsNameOnlyIfDialCanSucceedWithoutItsEPMD(t *testing.T) {
+	for port, want := range map[int]string{epmd.DefaultPort: "?@far", 0: "go@far", 5000: "go@far"} {
+		named := &Named{Find: findOnce(strategy.Node{Name: "go@far", Basename: "*"}), Client: &network{}}
+		strategytest.Run(t, strategy.Func(func(ctx context.Context, out chan<- strategy.Set) error {
+			return named.Run(strategy.WithLocal(ctx, strategy.Local{Name: "go@here", EPMDPort: port}), out)
+		})).Until(want)
+	}
 }
 
 // findOnce returns a Find function that sends the nodes, and then waits.
@@ -185,7 +196,6 @@ func TestNamedReportsWhatItSkips(t *testing.T) {
 		}
 		require.Equal(t, []strategy.Skipped{
 			{Name: "empty", Reason: "no node is registered with epmd on that host"},
-			{Name: "far", Reason: "epmd on that host is unreachable, so the names of its nodes are unknown"},
 			{Name: "web@one", Reason: "its name doesn't match basename s*"},
 		}, set.Skipped)
 	})
@@ -198,7 +208,7 @@ func TestNamedWarnsAboutHostsBeyondLimit(t *testing.T) {
 			guesses = append(guesses, strategy.Node{Name: fmt.Sprintf("go@h%d", i), Basename: "*"})
 		}
 		r := strategytest.Run(t, &Named{Find: findOnce(guesses...), Interval: time.Second, Client: &network{}})
-		require.Equal(t, tooManyHosts, r.Next().Warning)
+		require.Equal(t, errTooManyHosts.Error(), r.Next().Warning)
 	})
 }
 

@@ -83,7 +83,8 @@ func (r *Running) Until(want string) {
 	r.t.Fatalf("no set %q, the last was %q", want, got)
 }
 
-// Text formats a set as in "a@h b@h=10.0.0.1:9100". If the set is partial, its error follows in parentheses.
+// Text formats a set as in "a@h b@h=10.0.0.1:9100". An unreachable host follows as "?@host", and the error of a
+// partial set in parentheses.
 func Text(set strategy.Set) string {
 	words := make([]string, 0, len(set.Nodes)+1)
 	for _, n := range set.Nodes {
@@ -92,6 +93,9 @@ func Text(set strategy.Set) string {
 			word += "=" + n.Address
 		}
 		words = append(words, word)
+	}
+	for _, h := range set.Unreachable {
+		words = append(words, "?@"+h.Name)
 	}
 	if set.Partial != nil {
 		words = append(words, "("+set.Partial.Error()+")")
