@@ -11,12 +11,13 @@ import (
 	"gonode/dist"
 	"gonode/dist/handshake"
 	"gonode/epmd"
+	"gonode/etf"
 	"gonode/integration/harness"
 	"gonode/integration/needs"
 )
 
 // startErlang23Node starts ergo@127.0.0.1, which has the flags of Ergo's erlang23 protocol. It accepts connections, and
-// ignores all signals, including spawn requests.
+// has no processes. As that protocol does, it responds to a monitor with the reason 'DOWN', and ignores spawn requests.
 func startErlang23Node(t *testing.T, c *harness.Cluster) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -41,7 +42,12 @@ func startErlang23Node(t *testing.T, c *harness.Cluster) {
 		}
 		conn := dist.NewConn(nc, result, dist.Config{})
 		defer context.AfterFunc(t.Context(), func() { conn.Abort(nil) })()
-		_ = conn.Serve(func(*dist.Signal) error { return nil })
+		_ = conn.Serve(func(s *dist.Signal) error {
+			if s.Kind != dist.KindMonitor {
+				return nil
+			}
+			return conn.Post(&dist.Signal{Kind: dist.KindDown, FromName: s.ToName, To: s.From, Ref: s.Ref, Message: etf.Atom("DOWN")})
+		})
 	}
 	tasks.Go(func() { // exits when ln is closed
 		for {
@@ -64,7 +70,13 @@ func TestCommandsDoNotTakeErlang23NodeForHungBEAM(t *testing.T) {
 		{"wait needs only a connection", "wait ergo@127.0.0.1", 0, ""},
 		{"send doesn't check the name", "send echo@ergo@127.0.0.1 hello", 0, ""},
 		{"call fails", "call ergo@127.0.0.1 erlang node", 1, "only Erlang and Go nodes support RPC"},
+		{"ping fails", "ping ergo@127.0.0.1", 1, "the node is connected, but has no net_kernel"},
 		{"doctor doesn't check the node", "doctor ergo@127.0.0.1", 0, "isn't an Erlang node"},
 		{"doctor recognizes it through another node", "doctor a@127.0.0.1", 0, "1 node isn't an Erlang node"},
 	})
+
+	members := c.Gonode("members a@127.0.0.1")
+	members.Exits(0)
+	require.Regexp(t, `ergo@127.0.0.1 +up`, members.Stdout.String())
+	require.Contains(t, members.Stderr.String(), "ergo@127.0.0.1 couldn't be queried: it is connected, but isn't an Erlang node")
 }
