@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gonode/internal/util/memory"
+	"gonode/internal/util/private"
 )
 
 // A single connection must not be able to use up the whole budget.
@@ -103,5 +106,42 @@ func TestQueueOverBudgetClosesConnection(t *testing.T) {
 		synctest.Wait()
 		require.ErrorIs(t, a.Post(message(1, 2, blob(10))), ErrOverload)
 		<-a.ended
+	})
+}
+
+// budgetWithShare returns a budget whose node leaves it only a part of its limit.
+func budgetWithShare(limit, left int) (*Budget, *memory.Share) {
+	budget, share := &Budget{Limit: limit}, memory.Fixed(left)
+	private.Set(budget, share)
+	return budget, share
+}
+
+func TestIncompleteMessagesGiveWayToTheRestOfTheNode(t *testing.T) {
+	budget, share := budgetWithShare(8<<20, 1<<20)
+	f := fragments{cfg: Config{Budget: budget}.withDefaults(), seqs: make(map[uint64]*sequence)}
+	fragment := make([]byte, 200<<10)
+	require.NoError(t, f.begin(1, 2, nil, fragment))
+	require.NoError(t, f.begin(2, 2, nil, fragment))
+	require.Equal(t, f.bytes, share.Used())
+
+	older, err := f.add(1, 1, fragment)
+	require.NoError(t, err)
+	require.Zero(t, older.tooLarge)
+	newer, err := f.add(2, 1, fragment)
+	require.NoError(t, err)
+	require.NotZero(t, newer.tooLarge)
+	require.Zero(t, share.Used())
+}
+
+func TestPeerIsNotDisconnectedForMemoryThatTheRestOfTheNodeUses(t *testing.T) {
+	budget, share := budgetWithShare(8000, 0)
+	bubble(t, Config{SendLimit: 100, Budget: budget, TickTime: -1}, func(a *served, peer net.Conn) {
+		for range 10 {
+			require.NoError(t, a.Post(message(1, 2, blob(100))))
+		}
+		require.Positive(t, share.Used())
+		discard(peer)
+		synctest.Wait()
+		require.Zero(t, share.Used())
 	})
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"gonode/etf"
+	"gonode/internal/util/memory"
+	"gonode/internal/util/private"
 )
 
 // Config configures a Conn. The zero value is usable: zero fields have the defaults given below.
@@ -86,7 +88,11 @@ type Budget struct {
 	Limit int
 
 	used atomic.Int64
+	nodeShare
 }
+
+// nodeShare lets package node charge a Budget to the memory that the node's queues and streams use too.
+type nodeShare = private.Value[*memory.Share]
 
 // change records that a connection's memory use has changed, and reports whether the budget allows the new amount. The
 // change is recorded either way. A nil Budget allows everything.
@@ -94,6 +100,19 @@ func (b *Budget) change(from, to int) bool {
 	if b == nil || to == from {
 		return true
 	}
+	if share := private.Of(b); share != nil {
+		share.Add(to - from)
+	}
 	free := int64(b.Limit) - b.used.Add(int64(to-from))
 	return to < from || int64(to) <= free
+}
+
+// fitsShare reports whether the rest of the node leaves room for the incomplete messages of a connection, whose size has already
+// been recorded. Send queues aren't checked this way, because that would disconnect a peer for memory that others have taken.
+func (b *Budget) fitsShare(size int) bool {
+	if b == nil {
+		return true
+	}
+	share := private.Of(b)
+	return share == nil || size <= share.Limit()-share.Used()
 }

@@ -67,6 +67,7 @@ slow_tests=(
   ./integration/serve:TestConcurrentStreamsStayWithinMemoryLimit
   ./integration/serve:TestLargeRequestsStayWithinMemoryLimit
   ./integration/serve:TestLargeTransfersStayWithinMemoryLimit
+  ./integration/serve:TestQueuesStreamsAndRequestsShareMemoryLimit
   # Loads that need the whole machine
   ./integration/serve:TestMillionCallsLeaveNothingBehind
   ./integration/serve:TestOverloadedServiceRecovers

@@ -167,6 +167,30 @@ func TestAcceptedDownloadsFinishWhenMemoryIsScarce(t *testing.T) {
 	}
 }
 
+func TestStreamsGiveWayToFullQueues(t *testing.T) {
+	streamsBeside := func(fullMailboxes int) int {
+		n, elixir := smallNode(t)
+		require.NoError(t, node.ServeMethods(n, "files", node.Methods{
+			"download":   func() io.Reader { return bytes.NewReader([]byte("text")) },
+			"size(text)": func(text []byte) int { return len(text) },
+		}))
+		for range fullMailboxes {
+			box, err := n.Mailbox("")
+			require.NoError(t, err)
+			for range 16 {
+				require.NoError(t, n.Send(t.Context(), box.PID(), make([]byte, 1<<20)))
+			}
+		}
+		pids := openUntilRefused(t, elixir, `:download`)
+		elixir.Call("files", etf.Tuple{gen.Atom("size"), make([]byte, 1<<20)}, time.Minute).Returns(`{:ok, 1048576}`)
+		elixir.Call(pids[0], `{:next, :infinity}`, time.Minute).Returns(`{:ok, ["text"]}`)
+		return len(pids)
+	}
+	alone := streamsBeside(0)
+	require.Equal(t, alone, streamsBeside(1), "one full queue leaves enough")
+	require.Less(t, streamsBeside(4), alone*9/10)
+}
+
 func TestAcceptedUploadsFinishWhenMemoryIsScarce(t *testing.T) {
 	n, elixir := smallNode(t)
 	require.NoError(t, node.ServeMethods(n, "files", node.Methods{"size(file)": discard}))

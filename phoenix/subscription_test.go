@@ -41,7 +41,7 @@ const room = 1000
 
 func smallPubSub() *PubSub {
 	limit := room * newBroadcast(Message{}).memory.Size
-	return &PubSub{app: &App{queues: memory.NewBudget(2 * limit)}, maxUnread: limit}
+	return &PubSub{app: &App{queues: memory.NewBudget(memory.Fixed(2 * limit))}, maxUnread: limit}
 }
 
 // publish sends the same messages to all subscriptions.

@@ -1,6 +1,6 @@
 %% Processes that keep sending large requests to a service that echoes them.
 -module(gonode_payloads).
--export([send/3]).
+-export([send/3, fill/1]).
 
 -type outcome() :: ok | {refused | gone, term()}.
 
@@ -10,6 +10,25 @@ send(Service, Sizes, Milliseconds) ->
     End = erlang:monotonic_time(millisecond) + Milliseconds,
     Callers = [spawn_monitor(fun() -> calls(Service, binary:copy(<<1>>, Size), End, #{}) end) || Size <- Sizes],
     lists:foldl(fun collect/2, #{}, Callers).
+
+%% Fills the mailboxes of the payloads program, and opens streams until it refuses one. Nobody reads either of them.
+-spec fill(node()) -> {error, term()}.
+fill(Node) ->
+    Row = binary:copy(<<1>>, 4000),
+    Mailboxes = [list_to_atom("unread" ++ integer_to_list(N)) || N <- lists:seq(1, 8)],
+    _ = [{Mailbox, Node} ! Row || _ <- lists:seq(1, 2500), Mailbox <- Mailboxes],
+    Caller = self(),
+    Owner = spawn(fun() ->
+        Caller ! {self(), open_streams(Node)},
+        timer:sleep(infinity) % a stream closes when the process that opened it exits
+    end),
+    receive {Owner, Refusal} -> Refusal end.
+
+open_streams(Node) ->
+    case gen_server:call({frames, Node}, {render, 60000, <<1>>}, 60000) of
+        {ok, _} -> open_streams(Node);
+        Refusal -> Refusal
+    end.
 
 calls(Service, Payload, End, Before) ->
     Counts = add({byte_size(Payload), call(Service, Payload)}, 1, Before),

@@ -1,11 +1,12 @@
-// Command payloads is a node for tests that limit memory. Its "images" service echoes the image that it receives, and its
-// "frames" service has streaming functions.
+// Command payloads is a node for tests that limit memory. Its "images" service echoes the image that it receives, its
+// "frames" service has streaming functions, and nobody reads its mailboxes "unread1" to "unread8".
 package main
 
 import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"iter"
 
@@ -15,6 +16,11 @@ import (
 
 func main() {
 	daemon.Main(daemon.Options{Start: func(_ context.Context, n *node.Node) error {
+		for i := range 8 {
+			if _, err := n.Mailbox(fmt.Sprint("unread", i+1)); err != nil {
+				return err
+			}
+		}
 		return errors.Join(
 			node.Serve(n, "images", func(_ context.Context, image []byte) ([]byte, error) { return image, nil }),
 			node.ServeMethods(n, "frames", node.Methods{

@@ -44,6 +44,25 @@ func TestLargeRequestsStayWithinMemoryLimit(t *testing.T) {
 	})
 }
 
+// Each of the three could take half of the memory if it were alone.
+func TestQueuesStreamsAndRequestsShareMemoryLimit(t *testing.T) {
+	needs.Memory(t)
+	harness.OneReleaseAlone(t, func(t *testing.T, c *harness.Cluster) {
+		const limit = 128 << 20
+		program := c.Example("GOMEMLIMIT=128MiB exec payloads --name images@127.0.0.1")
+		c.Gonode("wait images@127.0.0.1 --timeout 1m").Exits(0)
+		shop := c.Beam("shop")
+		harness.Eval(t, shop, "{error,overloaded}", "gonode_payloads:fill('images@127.0.0.1')")
+		results := shop.Eval(t, "gonode_payloads:send({images, 'images@127.0.0.1'}, [100 | lists:duplicate(6, 15000000)], 2000)")
+		peak := harness.PeakMemory(t, program) - harness.FileMemory(t, program)
+		t.Logf("%s; the program had up to %d MiB", results, peak>>20)
+		require.Contains(t, results, "{100,ok}")
+		require.NotContains(t, results, "{100,{", "small calls are unaffected")
+		require.NotContains(t, results, "gone", "some calls had neither an answer nor an error")
+		require.LessOrEqual(t, peak, limit)
+	})
+}
+
 // limitMemory returns a shell prefix that limits the memory of the command after it. As root, it uses a cgroup, like a
 // container. Otherwise, it only sets GOMEMLIMIT.
 func limitMemory(t *testing.T, limit int) string {

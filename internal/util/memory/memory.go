@@ -1,4 +1,4 @@
-// Package memory finds out how much memory the program may use, shares it among queues, and tunes the garbage collector.
+// Package memory finds out how much memory the program may use, shares it among its parts, and tunes the garbage collector.
 package memory
 
 import (

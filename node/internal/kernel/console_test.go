@@ -31,7 +31,7 @@ func TestConsoleQueueIsBounded(t *testing.T) {
 	}{{put, 1 << 30, maxQueue}, {large, 1 << 30, 1}, {put, 15 * process.SizeOf(message(put)), 10}} {
 		synctest.Test(t, func(t *testing.T) {
 			output := make(blockedWriter)
-			budget := memory.NewBudget(c.budget)
+			budget := memory.NewBudget(memory.Fixed(c.budget))
 			console := &console{out: output, account: budget.Account(maxQueueSize)}
 			deliver := func(request etf.Tuple) error {
 				return console.Deliver(process.Message{Body: message(request)})

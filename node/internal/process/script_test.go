@@ -82,7 +82,7 @@ func newWorld(t *testing.T) *world {
 	}
 	log := slog.New(slog.DiscardHandler)
 	w.table = process.New(process.Config{Node: w.pids["node"], Processes: worldProcesses{w}, MaxJobs: 1, Logger: log})
-	kernel.New(w.table, kernel.Config{Self: w.pids["node"], Run: w.runFunction, MaxLocks: 2, Logger: log, Console: w, Queues: memory.NewBudget(1 << 30)})
+	kernel.New(w.table, kernel.Config{Self: w.pids["node"], Run: w.runFunction, MaxLocks: 2, Logger: log, Console: w, Queues: memory.NewBudget(memory.Fixed(1 << 30))})
 	ps := peers.New(peers.Config{
 		Self: dist.Hello{Name: here, Flags: dist.Visible, Creation: 1}, MaxOpen: 4, Logger: log,
 		Processes: w,

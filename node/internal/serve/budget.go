@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gonode/internal/util/memory"
 )
 
 // Each stream is charged for its goroutine and process (streamOverhead), its request, and three buffers, because user code,
@@ -17,21 +19,20 @@ const (
 
 // streamBudget limits the number of a node's streams and their memory use. Its methods are safe for concurrent use.
 //
-// The memory limits are fractions of maxMemory. When streams use one sixth, their windows stop growing. At one third, new
-// streams are refused. That isn't enough, because the size of a stream's items is unknown when it is admitted. So above one
-// third, iterators also start one at a time (see awaitTurn), and a stream fails if it produces an item so large that the
-// total would exceed one half.
+// When streams use one third of their share of the memory, their windows stop growing. At two thirds, new streams are
+// refused. That isn't enough, because the size of a stream's items is unknown when it is admitted. So above two thirds,
+// iterators also start one at a time (see awaitTurn), and a stream fails if it produces an item so large that the total
+// would exceed the share.
 //
 // A stream can fail this way only if user code chooses the size of its items. Byte chunks and batches of items are sized to
 // fit the buffers that the stream already has.
 type streamBudget struct {
 	maxOpen   int
 	maxUnread int64 // bytes
-	maxMemory int64 // bytes that the whole program may use
 
-	unread     atomic.Int64 // total bytes of buffered items
-	memory     atomic.Int64 // bytes that are charged to the streams
-	extensions atomic.Int64 // total bytes by which windows are extended; see lease.extend
+	memory     *memory.Share // bytes that are charged to the streams
+	unread     atomic.Int64  // total bytes of buffered items
+	extensions atomic.Int64  // total bytes by which windows are extended; see lease.extend
 
 	turn chan struct{} // a semaphore, held by the iterator that is starting; see awaitTurn
 
@@ -41,6 +42,12 @@ type streamBudget struct {
 	waiting  int           // number of new streams that are waiting for one of those leases to be released
 	released chan struct{} // closed when the next lease is released; nil if no stream is waiting
 }
+
+// isPlentiful reports whether the streams use so little memory that their windows may grow.
+func (b *streamBudget) isPlentiful() bool { return b.memory.Used() < b.memory.Limit()/3 }
+
+// isScarce reports whether the streams use so much memory that new ones are refused.
+func (b *streamBudget) isScarce() bool { return b.memory.Used() >= b.memory.Limit()/3*2 }
 
 // turnTime limits how long one iterator can delay the start of the next, even if its first item takes much longer.
 const turnTime = 10 * time.Millisecond
@@ -52,7 +59,7 @@ const turnTime = 10 * time.Millisecond
 // same time, memory could run out before the budget could stop any of them. awaitTurn takes no context, because the iterator
 // runs even if its stream has been canceled.
 func (b *streamBudget) awaitTurn() (end func()) {
-	if b.memory.Load() < b.maxMemory/3 {
+	if !b.isScarce() {
 		return func() {}
 	}
 	b.turn <- struct{}{}
@@ -102,9 +109,9 @@ func (l *lease) acquire() (ok bool, retry <-chan struct{}) {
 	switch {
 	case l.held:
 		return true, nil
-	case b.held < b.maxOpen && b.unread.Load() < b.maxUnread && b.memory.Load() < b.maxMemory/3:
+	case b.held < b.maxOpen && b.unread.Load() < b.maxUnread && !b.isScarce():
 		b.held++
-		b.memory.Add(streamOverhead + int64(l.request))
+		b.memory.Add(streamOverhead + l.request)
 		l.held = true
 		l.resize(max(minBuffer, l.reserve))
 		return true, nil
@@ -121,13 +128,14 @@ func (l *lease) widen(window int) bool {
 	if window <= l.buffer {
 		return true
 	}
-	if l.budget.memory.Load() >= l.budget.maxMemory/6 {
+	if !l.budget.isPlentiful() {
 		return false
 	}
 	return l.fit(window)
 }
 
-// maxExtensions limits the total of all window extensions, in bytes. With little memory, the limit is 1/64 of it.
+// maxExtensions limits the total of all window extensions, in bytes. With little memory, the limit is 1/32 of the
+// streams' share.
 const maxExtensions = 4 << 20
 
 // extend sets the extension of the window, unless the other streams leave no room for it. Extensions have a small allowance of
@@ -136,7 +144,7 @@ func (l *lease) extend(extension int) {
 	b := l.budget
 	change := int64(extension - l.extension)
 	total := b.extensions.Add(change)
-	if change > 0 && total > min(maxExtensions, b.maxMemory/64) {
+	if change > 0 && total > int64(min(maxExtensions, b.memory.Limit()/32)) {
 		b.extensions.Add(-change)
 		return
 	}
@@ -148,9 +156,9 @@ func (l *lease) fit(size int) bool {
 	if size <= l.buffer {
 		return true
 	}
-	b := l.budget
-	others := b.memory.Load() - streamBuffers*int64(l.buffer)
-	if others >= b.maxMemory/3 && others+streamBuffers*int64(size) > b.maxMemory/2 {
+	limit := l.budget.memory.Limit()
+	others := l.budget.memory.Used() - streamBuffers*l.buffer
+	if others >= limit/3*2 && size > (limit-others)/streamBuffers {
 		return false
 	}
 	l.resize(size)
@@ -158,7 +166,7 @@ func (l *lease) fit(size int) bool {
 }
 
 func (l *lease) resize(buffer int) {
-	l.budget.memory.Add(streamBuffers * int64(buffer-l.buffer))
+	l.budget.memory.Add(streamBuffers * (buffer - l.buffer))
 	l.buffer = buffer
 }
 
@@ -195,7 +203,7 @@ func (l *lease) release() {
 	}
 	b := l.budget
 	l.resize(0)
-	b.memory.Add(-streamOverhead - int64(l.request))
+	b.memory.Add(-streamOverhead - l.request)
 	l.held = false
 	l.closing = false
 	b.mu.Lock()

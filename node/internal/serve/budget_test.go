@@ -6,11 +6,13 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gonode/internal/util/memory"
 )
 
 func TestIteratorsStartOneAtATimeWhenMemoryIsScarce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &New(t.Context(), Config{MaxMemory: 3000}).streams
+		b := &New(t.Context(), Config{Streams: memory.Fixed(1500)}).streams
 		wait := func() (end func(), waited time.Duration) {
 			start := time.Now()
 			end = b.awaitTurn()
@@ -20,7 +22,7 @@ func TestIteratorsStartOneAtATimeWhenMemoryIsScarce(t *testing.T) {
 		_, waited := wait()
 		require.Zero(t, waited, "while memory is plentiful, iterators start together")
 
-		b.memory.Store(1000)
+		b.memory.Add(1000)
 		end, _ := wait()
 		end()
 		endLate, waited := wait()

@@ -22,7 +22,8 @@ import (
 func newRegistry(tb testing.TB) *Registry {
 	log := slog.New(slog.DiscardHandler)
 	return New(tb.Context(), Config{
-		Queues:    memory.NewBudget(math.MaxInt),
+		Queues:    memory.NewBudget(memory.Fixed(math.MaxInt)),
+		Streams:   memory.Fixed(math.MaxInt),
 		Logger:    log,
 		Processes: process.New(process.Config{Node: gen.PID{Node: "a@127.0.0.1"}, Logger: log}),
 		MaxBytes:  1 << 20,

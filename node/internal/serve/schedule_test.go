@@ -38,7 +38,7 @@ func TestScheduleKeepsOrder(t *testing.T) {
 	for seed := range uint64(500) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		workers := 1 + 2*random.IntN(2)
-		s := newSchedule(workers, 1000, 1<<20, memory.NewBudget(math.MaxInt))
+		s := newSchedule(workers, 1000, 1<<20, memory.NewBudget(memory.Fixed(math.MaxInt)))
 		conns := []*peers.Conn{{}, {}}
 		unfinished := make(map[gen.PID][]*task) // by sender, in the order of arrival
 		var running, replying []*task
@@ -105,7 +105,7 @@ func (s *scheduleScript) run(words []string) (string, error) {
 	numbers = append(numbers, 0) // the size defaults to 0 if the command omits it
 	switch words[0] {
 	case "service":
-		s.budget = memory.NewBudget(scriptBudget)
+		s.budget = memory.NewBudget(memory.Fixed(scriptBudget))
 		s.schedule = newSchedule(numbers[0], numbers[1], numbers[2], s.budget)
 		return "", nil
 	case "others": // the node's other queues take this many bytes
