@@ -5,13 +5,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"syscall"
 	"time"
 
+	"gonode/dist"
+	"gonode/etf"
 	"gonode/events"
 	"gonode/internal/cli"
 	"gonode/internal/cli/output"
 	"gonode/internal/daemon/service"
 	"gonode/internal/format/eventjson"
+	"gonode/internal/util/syserr"
 	"gonode/node"
 )
 
@@ -25,10 +30,13 @@ type eventLine struct {
 }
 
 // text returns the event as a line of text, or "" if it appears only in the machine-readable formats.
-func (l eventLine) text(p output.Printer, shortTime bool) string {
+func (l eventLine) text(p output.Printer, style Style) string {
 	at := l.Time.UTC().Format(TextTime) + " "
-	if shortTime {
+	switch style {
+	case InTerminalLog:
 		at = cli.TerminalTime(p, l.Time.Local()) + " "
+	case InLogFile:
+		at += "node "
 	}
 	switch l.Name {
 	case eventjson.NodeUp:
@@ -37,6 +45,9 @@ func (l eventLine) text(p output.Printer, shortTime bool) string {
 		line := at + p.Paint(output.Bad, "down") + " " + l.Node
 		if l.Reason != nil {
 			line += " " + *l.Reason
+		}
+		if l.Error != "" {
+			line += fmt.Sprintf(" error=%q", l.Error)
 		}
 		return line
 	case eventjson.Skipped:
@@ -48,9 +59,22 @@ func (l eventLine) text(p output.Printer, shortTime bool) string {
 	return ""
 }
 
+// Style adapts the lines of text to what is printed between them.
+type Style int
+
+// The styles of text output.
+const (
+	Plain         Style = iota // nothing else is printed
+	InTerminalLog              // the lines have the short time format of the log
+	InLogFile                  // the lines replace log messages, so they say "node up" and "node down", and include errors
+)
+
 // Printer prints events.
 type Printer struct {
-	ShortTime bool // use the short time format of terminal logs instead of TextTime
+	Style Style
+
+	// Omit, if not nil, is called for each event. It returns true if the event needn't be printed.
+	Omit func() bool
 
 	out *output.Stream[eventLine]
 }
@@ -59,7 +83,7 @@ type Printer struct {
 func New(p output.Printer) *Printer {
 	printer := new(Printer)
 	view := output.View[eventLine]{
-		Line: func(p output.Printer, l eventLine) string { return l.text(p, printer.ShortTime) },
+		Line: func(p output.Printer, l eventLine) string { return l.text(p, printer.Style) },
 		Name: func(l eventLine) string { return l.Node },
 	}
 	printer.out = view.Stream(p)
@@ -68,9 +92,15 @@ func New(p output.Printer) *Printer {
 
 // Print prints ev, unless it is a discovery event or marks the end of a stream.
 func (p *Printer) Print(ev eventjson.Event) error {
+	if p.Omit != nil && p.Omit() {
+		return nil
+	}
 	switch ev.Name {
 	case eventjson.NodeUp, eventjson.NodeDown, eventjson.Synced, eventjson.Skipped, eventjson.Reset:
-		ev.V, ev.Error, ev.Text = 0, "", "" // the output has its own version field
+		ev.V, ev.Text = 0, "" // the output has its own version field
+		if p.Style != InLogFile {
+			ev.Error = ""
+		}
 		return p.out.Write(eventLine{ev, ev.Seq})
 	}
 	return nil
@@ -80,6 +110,9 @@ func (p *Printer) Print(ev eventjson.Event) error {
 func (p *Printer) printAll(sub *events.Subscription, enough func(eventjson.Event) bool) error {
 	for next := range sub.All() {
 		ev := eventjson.New("", next)
+		if down, ok := next.(events.NodeDown); ok && isOrdinaryClose(down) {
+			ev.Error = ""
+		}
 		if err := p.Print(ev); err != nil {
 			return err
 		}
@@ -88,6 +121,11 @@ func (p *Printer) printAll(sub *events.Subscription, enough func(eventjson.Event
 		}
 	}
 	return nil
+}
+
+// isOrdinaryClose reports whether one of the nodes has closed the connection, so that the error adds nothing to the reason.
+func isOrdinaryClose(down events.NodeDown) bool {
+	return down.Reason == etf.Atom("shutdown") || syserr.Is(down.Err, io.EOF, syscall.ECONNRESET, syscall.EPIPE, dist.ErrDisconnect)
 }
 
 // Follow prints n's events from sub until ctx is done, writing fails, or the optional callback returns true. It then

@@ -3,6 +3,7 @@ package eventlog
 import (
 	"bytes"
 	"errors"
+	"io"
 	"testing"
 	"time"
 
@@ -55,4 +56,21 @@ func TestPrintsEventsAsTextAndJSON(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestLineThatReplacesALogMessageKeepsItsError(t *testing.T) {
+	var hub events.Hub
+	sub := hub.Subscribe(t.Context())
+	for _, err := range []error{io.EOF, errors.New("the peer reads\ntoo slowly")} {
+		hub.Publish(events.NodeUp{Node: "b@host"})
+		hub.Publish(events.NodeDown{Node: "b@host", Reason: gen.Atom("connection_closed"), Err: err})
+	}
+	hub.Close()
+
+	var out bytes.Buffer
+	p := New(output.Printer{W: &out})
+	p.Style = InLogFile
+	require.NoError(t, p.printAll(sub, nil))
+	require.Contains(t, out.String(), "Z node down b@host connection_closed\n")
+	require.Contains(t, out.String(), `Z node down b@host connection_closed error="the peer reads\ntoo slowly"`+"\n")
 }

@@ -36,10 +36,22 @@ func Run(a *cli.App) *cobra.Command {
 			p.W = cli.RetryWriter{Writer: a.Stdout}
 		}
 		printer := eventlog.New(p)
-		printer.ShortTime = p.Terminal && a.Log.Format == cli.TerminalFormat
+		switch destinationOf(a, p) {
+		case sharedTerminal:
+			if a.Log.Format == cli.TerminalFormat {
+				printer.Style = eventlog.InTerminalLog
+			}
+		case sharedFile:
+			printer.Style = eventlog.InLogFile
+		case sharedStructuredLog:
+			printer.Omit = func() bool { return n.Logger().Enabled(ctx, slog.LevelInfo) } // a reload can change the level
+		}
 		return eventlog.Follow(ctx, n, n.Events().Subscribe(ctx), service.DrainTime, printer, nil)
 	}
-	showsNodes := func() bool { return cli.IsTerminal(a.Stdout) && cli.IsTerminal(a.Stderr) && out.Printer(a).Text() }
+	showsNodes := func() bool {
+		to := destinationOf(a, out.Printer(a))
+		return to == sharedTerminal || to == sharedFile
+	}
 	cmd := service.Command(a, service.Program{Follow: follow, ShowsNodes: showsNodes})
 	cmd.Use = "run"
 	cmd.Short = "Run a node that watches a cluster, or forms one with --form"

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -56,8 +57,8 @@ func readUntil(t *testing.T, r *bufio.Reader, pattern string) (text string) {
 	return text
 }
 
-// The log omits "node up" and "node down" only if it shares a terminal with the printed events. Likewise, the events use
-// the log's short time format only if both go to a terminal.
+// The log omits "node up" and "node down" if it shares a terminal with the printed events, but not if one of them goes
+// elsewhere. Likewise, the events use the log's short time format only if both go to a terminal.
 func TestNodeEventsAppearOnceOnSharedTerminal(t *testing.T) {
 	for _, tt := range []struct {
 		name           string
@@ -76,32 +77,11 @@ func TestNodeEventsAppearOnceOnSharedTerminal(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			output, stdout := openOutput(t, tt.stdout)
 			log, stderr := openOutput(t, tt.stderr)
-			env := map[string]string{"GONODE_COOKIE": "secret", "XDG_RUNTIME_DIR": t.TempDir()}
-			a := &cli.App{Stdout: stdout, Stderr: stderr, LookupEnv: func(name string) (string, bool) {
-				value, ok := env[name]
-				return value, ok
-			}}
-			cmd := Run(a)
-			a.Prepare(cmd)
-			address := fmt.Sprintf("127.0.0.1:%d", freeport.Get())
-			args := strings.Fields("--name go@127.0.0.1 --epmd none --listen " + address + " " + tt.flags)
-			ctx, cancel := context.WithCancel(t.Context())
-			defer cancel()
-			code := make(chan int, 1)
-			go func() { // exits when ctx is done
-				defer stderr.Close()
-				code <- a.Execute(ctx, cmd, args)
-			}()
+			address, stop := startRun(t, stdout, stderr, tt.flags)
 			logLines := bufio.NewReader(log)
 			readUntil(t, logLines, "node started")
 
-			peer, err := node.Start(ctx, node.Config{
-				Name: "peer@127.0.0.1", Cookie: "secret", EPMD: epmd.None, Logger: slog.New(slog.DiscardHandler),
-				Resolve: func(context.Context, string) (string, error) { return address, nil },
-			})
-			require.NoError(t, err)
-			defer service.Leave(peer, service.ShutdownTime)
-			require.NoError(t, peer.Connect(ctx, "go@127.0.0.1"))
+			peer := startPeer(t, address)
 			eventLines := bufio.NewReader(output)
 			upLine := readUntil(t, eventLines, "peer@")
 			if tt.flags != "-o name" {
@@ -114,11 +94,78 @@ func TestNodeEventsAppearOnceOnSharedTerminal(t *testing.T) {
 			require.NoError(t, service.Leave(peer, service.ShutdownTime))
 			readUntil(t, eventLines, "peer@")
 
-			cancel()
+			stop()
+			stderr.Close()
 			rest, _ := io.ReadAll(logLines) // reading from a closed terminal returns an error instead of EOF
-			require.Equal(t, cli.ExitOK, <-code)
 			require.Equal(t, tt.up, strings.Contains(string(rest), "node up"), "%s", rest)
 			require.Equal(t, tt.down, strings.Contains(string(rest), "node down"), "%s", rest)
 		})
 	}
+}
+
+func TestNodeEventsAppearOnceInSharedFile(t *testing.T) {
+	const printed = `^\S+Z node up   peer@127.0.0.1\n\S+Z node down peer@127.0.0.1 connection_closed\n$`
+	for _, tt := range []struct{ name, flags, want string }{
+		{"default", "", printed},
+		{"quiet log", "--log-level warn", printed},
+		{"JSON log", "--log-format json", `^{.*"msg":"node up".*\n{.*"msg":"node down".*\n$`},
+		{"text log", "--log-format text", `^time=.*msg="node up".*\ntime=.*msg="node down".*\n$`},
+		{"quiet JSON log", "--log-format json --log-level warn", `^\S+Z up   peer@.*\n\S+Z down peer@.*\n$`},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "log")
+			open := func() *os.File {
+				f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+				require.NoError(t, err)
+				t.Cleanup(func() { f.Close() })
+				return f
+			}
+			linesAboutPeer := func() string {
+				text, _ := os.ReadFile(path)
+				return strings.Join(regexp.MustCompile(`.*peer@.*\n`).FindAllString(string(text), -1), "")
+			}
+			await := func(word string) {
+				require.Eventually(t, func() bool { return strings.Contains(linesAboutPeer(), word) }, time.Minute, time.Millisecond)
+			}
+			address, stop := startRun(t, open(), open(), tt.flags)
+			peer := startPeer(t, address)
+			await("up")
+			require.NoError(t, service.Leave(peer, service.ShutdownTime))
+			await("down")
+			stop()
+			require.Regexp(t, tt.want, linesAboutPeer())
+		})
+	}
+}
+
+// startRun runs the command until stop is called, and returns the address that its node is about to listen on.
+func startRun(t *testing.T, stdout, stderr *os.File, flags string) (address string, stop func()) {
+	env := map[string]string{"GONODE_COOKIE": "secret", "XDG_RUNTIME_DIR": t.TempDir()}
+	a := &cli.App{Stdout: stdout, Stderr: stderr, LookupEnv: func(name string) (string, bool) {
+		value, ok := env[name]
+		return value, ok
+	}}
+	cmd := Run(a)
+	a.Prepare(cmd)
+	address = fmt.Sprintf("127.0.0.1:%d", freeport.Get())
+	args := strings.Fields("--name go@127.0.0.1 --epmd none --listen " + address + " " + flags)
+	ctx, cancel := context.WithCancel(t.Context())
+	code := make(chan int, 1)
+	go func() { code <- a.Execute(ctx, cmd, args) }() // exits when ctx is done
+	return address, func() {
+		cancel()
+		require.Equal(t, cli.ExitOK, <-code)
+	}
+}
+
+// startPeer starts peer@127.0.0.1, and connects it to the node at address as soon as that node listens.
+func startPeer(t *testing.T, address string) *node.Node {
+	peer, err := node.Start(t.Context(), node.Config{
+		Name: "peer@127.0.0.1", Cookie: "secret", EPMD: epmd.None, Logger: slog.New(slog.DiscardHandler),
+		Resolve: func(context.Context, string) (string, error) { return address, nil },
+	})
+	require.NoError(t, err)
+	t.Cleanup(func() { service.Leave(peer, service.ShutdownTime) })
+	require.Eventually(t, func() bool { return peer.Connect(t.Context(), "go@127.0.0.1") == nil }, time.Minute, 10*time.Millisecond)
+	return peer
 }
