@@ -47,7 +47,7 @@ func newFakeHost(t *testing.T, answer, route string) *fakeHost {
 	return h
 }
 
-func (h *fakeHost) lookup(ctx context.Context, _, _ string) ([]netip.Addr, error) {
+func (h *fakeHost) lookup(ctx context.Context, network, _ string) ([]netip.Addr, error) {
 	h.mu.Lock()
 	answer := h.answer
 	h.lookups++
@@ -58,6 +58,9 @@ func (h *fakeHost) lookup(ctx context.Context, _, _ string) ([]netip.Addr, error
 		fallthrough
 	case "missing", "down":
 		return nil, &net.DNSError{IsNotFound: answer == "missing"}
+	}
+	if strings.Contains(answer, ":") != (network == "ip6") {
+		return nil, &net.AddrError{Err: "no suitable address found"}
 	}
 	return addrs(strings.Fields(answer)...), nil
 }
@@ -86,6 +89,9 @@ func (h *fakeHost) setAnswer(answer string) {
 }
 
 func TestNameOrRouteSelectsInterface(t *testing.T) {
+	ipv6 := &net.IPNet{IP: net.ParseIP("fd00::1"), Mask: net.CIDRMask(64, 128)}
+	dualStack := newIface(privateIface.Interface, []net.Addr{ipv6, &net.IPNet{IP: net.IPv4(10, 9, 0, 1), Mask: net.CIDRMask(24, 32)}})
+	onlyIPv6 := newIface(privateIface.Interface, []net.Addr{ipv6})
 	both, one := []iface{loIface, privateIface, sharedIface, tunnelIface}, []iface{loIface, sharedIface}
 	for _, tt := range []struct {
 		name, answer, route string
@@ -93,6 +99,8 @@ func TestNameOrRouteSelectsInterface(t *testing.T) {
 		want                string
 	}{
 		{"the name beats the route", "10.9.0.1", "10.8.0.1", both, "private"},
+		{"an IPv6 address", "fd00::1", "10.8.0.1", []iface{loIface, dualStack, sharedIface}, "private"},
+		{"a network without IPv4", "fd00::1", "10.8.0.1", []iface{loIface, onlyIPv6, sharedIface}, "shared"},
 		{"a tunnel", "10.7.0.1", "10.8.0.1", both, "tunnel"},
 		{"all addresses", "10.8.0.1 10.9.0.1", "10.9.0.1", both, "private"},
 		{"behind NAT", "192.0.2.1", "10.9.0.1", both, "private"},

@@ -103,9 +103,20 @@ func (o *ownNetwork) beginLookup() {
 	o.pending, o.cancel = done, cancel
 	go func() { // exits when the resolver gives up, or when stop is called
 		defer cancel()
-		addrs, err := o.lookup(ctx, "ip4", o.host)
-		done <- lookupResult{addrs, err}
+		done <- o.resolve(ctx)
 	}()
+}
+
+// resolve returns the host's IPv4 addresses, or its IPv6 addresses if it has none. Some DNS servers ignore AAAA queries.
+func (o *ownNetwork) resolve(ctx context.Context) lookupResult {
+	addrs, err := o.lookup(ctx, "ip4", o.host)
+	if failure, ok := errors.AsType[*net.DNSError](err); err == nil || ok && !failure.IsNotFound {
+		return lookupResult{addrs, err}
+	}
+	if addrs, err := o.lookup(ctx, "ip6", o.host); err == nil {
+		return lookupResult{addrs: addrs}
+	}
+	return lookupResult{err: err}
 }
 
 func (o *ownNetwork) endLookup(result lookupResult) {
@@ -158,11 +169,19 @@ func (o *ownNetwork) isLocal() bool {
 	return a.IsLoopback() || strings.EqualFold(o.host, "localhost")
 }
 
-// present returns the addresses that belong to one of the interfaces.
-func present(all []iface, addrs []netip.Addr) []netip.Addr {
-	return slices.DeleteFunc(slices.Clone(addrs), func(a netip.Addr) bool {
-		return !slices.ContainsFunc(all, func(f iface) bool { return slices.Contains(f.addrs, a) })
-	})
+// present returns the addresses that belong to one of the interfaces. Gossip needs IPv4, so it replaces an IPv6 address with an
+// IPv4 address of the same interface, and omits it if there is none.
+func present(all []iface, addrs []netip.Addr) (found []netip.Addr) {
+	for _, a := range addrs {
+		for _, f := range all {
+			if slices.Contains(f.addrs, a) {
+				found = append(found, a)
+			} else if slices.Contains(f.addrs6, a) && len(f.addrs) > 0 {
+				found = append(found, f.addrs[0])
+			}
+		}
+	}
+	return found
 }
 
 // limitToOwnNetwork sets n.wanted to the node's own network. Until that is known, only the loopback interface is used.
