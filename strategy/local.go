@@ -15,10 +15,6 @@ type Local struct {
 	// Hidden reports whether the node is a hidden node.
 	Hidden bool
 
-	// Cookie returns the cluster's cookie, which strategies must keep out of logs, errors and sets. The field
-	// may be nil.
-	Cookie func() (string, error)
-
 	// EPMDPort is the port of the epmd in which the node looks up its peers. It is zero if the node finds their
 	// addresses in another way, such as node.Config.Resolve.
 	EPMDPort int

@@ -175,8 +175,7 @@ func TestChannelIsRequired(t *testing.T) {
 	_, _, err := load("postgres")
 	require.ErrorContains(t, err, "topologies.db.channel_name is missing")
 
-	ctx := strategy.WithLocal(t.Context(), strategy.Local{Cookie: func() (string, error) { return "sesame", nil }})
-	require.ErrorContains(t, new(Strategy).Run(ctx, nil), "Channel: is missing")
+	require.ErrorContains(t, new(Strategy).Run(t.Context(), nil), "Channel: is missing")
 }
 
 // load returns a configuration with one topology, and its strategy.
