@@ -3,17 +3,17 @@ package polls
 import "time"
 
 const (
-	// MinPause is the shortest delay between two looks.
+	// MinPause is the shortest delay between two peeks.
 	MinPause = 250 * time.Millisecond
 
-	// pausePerQuery keeps the looks of an idle node below 1% of a core.
+	// pausePerQuery keeps the peeks of an idle node below 1% of a core.
 	pausePerQuery = 30 * time.Millisecond
 )
 
-// Pause returns the delay between two rounds of looks that make the given number of epmd queries.
+// Pause returns the delay between two rounds of peeks that make the given number of epmd queries.
 func Pause(queries int) time.Duration { return max(MinPause, time.Duration(queries)*pausePerQuery) }
 
-// A Beat lets looks happen at the same moment, because waking the process costs more than a query does. The zero value is ready to use.
+// A Beat lets peeks happen at the same moment, because waking the process costs more than a query does. The zero value is ready to use.
 type Beat struct{ next time.Time }
 
 // Next returns the time of the next round, which is at most pause from now.

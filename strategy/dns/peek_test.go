@@ -17,7 +17,7 @@ import (
 	"gonode/strategy"
 )
 
-func TestLooksUseTheQueriesThatPollsLeaveOver(t *testing.T) {
+func TestPeeksUseTheQueriesThatPollsLeaveOver(t *testing.T) {
 	for name, c := range map[string]struct {
 		polls []string // one letter for each question: it had records, was empty or failed
 		want  time.Duration
@@ -30,20 +30,20 @@ func TestLooksUseTheQueriesThatPollsLeaveOver(t *testing.T) {
 		"all nodes have left":  {[]string{"re", "ee"}, 625 * time.Millisecond},
 		"the server fails":     {[]string{"re", "ff"}, 0},
 	} {
-		l := newLooks()
+		l := newPeeks()
 		for _, poll := range c.polls {
-			l.begin(t.Context())
+			l.beginPoll()
 			for i, result := range poll {
 				records := map[rune]int{'r': 1}[result]
 				err := map[rune]error{'f': &net.DNSError{IsTimeout: true}}[result]
-				l.record(t.Context(), lookupKey{kind: dnsmessage.Type(i)}, records, err)
+				l.record(lookupKey{kind: dnsmessage.Type(i)}, false, records, err)
 			}
 		}
 		require.Equal(t, c.want, l.pause(), name)
 	}
 }
 
-func TestLookRepeatsOnlyQuestionsWithRecords(t *testing.T) {
+func TestPeekRepeatsOnlyQuestionsWithRecords(t *testing.T) {
 	server := dnstest.Start(t, "app.test. 0 IN A 10.0.0.1")
 	s := &Strategy{Basename: "shop", Queries: []Query{{Name: "app.test."}}, Server: server.Addr()}
 	var tracker polls.Tracker
@@ -58,7 +58,7 @@ func TestLookRepeatsOnlyQuestionsWithRecords(t *testing.T) {
 		return reply
 	})
 	server.Set(t, "app.test. 0 IN A 10.0.0.1", "app.test. 0 IN A 10.0.0.2")
-	tracker.StartLooks()
+	tracker.StartPeeks()
 	require.Equal(t, "shop@10.0.0.1 shop@10.0.0.2", r.Text())
 	_, isPolled := asked.Load(dns.TypeAAAA)
 	require.False(t, isPolled)

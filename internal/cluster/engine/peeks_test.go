@@ -128,7 +128,7 @@ func addresses(count int) []string {
 	return all
 }
 
-func TestHostsGetLooksOnceAnApplicationHasWaited(t *testing.T) {
+func TestHostsGetPeeksOnceAnApplicationHasWaited(t *testing.T) {
 	for name, c := range map[string]struct {
 		hosts     []string
 		interval  time.Duration
@@ -160,8 +160,8 @@ func TestHostsGetLooksOnceAnApplicationHasWaited(t *testing.T) {
 	}
 }
 
-// A host that stands for one member, such as a pod, needs no looks while it has its node.
-func TestOnlyEmptyHostsOfMembersGetLooks(t *testing.T) {
+// A host that stands for one member, such as a pod, needs no peeks while it has its node.
+func TestOnlyEmptyHostsOfMembersGetPeeks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite("a@10.0.0.1")
 		pods := func(ctx context.Context, out chan<- strategy.Set) error {
@@ -177,7 +177,7 @@ func TestOnlyEmptyHostsOfMembersGetLooks(t *testing.T) {
 	})
 }
 
-func TestLooksContinueAfterReload(t *testing.T) {
+func TestPeeksContinueAfterReload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite("a@10.0.0.1")
 		s.form(t, &strategyepmd.Strategy{Hosts: addresses(1), Client: s})
@@ -190,7 +190,7 @@ func TestLooksContinueAfterReload(t *testing.T) {
 	})
 }
 
-func TestLooksReportNoFailureForShortScripts(t *testing.T) {
+func TestPeeksReportNoFailureForShortScripts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite("a@10.0.0.1")
 		s.form(t, &strategyepmd.Strategy{Hosts: addresses(1), Client: s})
@@ -206,7 +206,7 @@ func TestLooksReportNoFailureForShortScripts(t *testing.T) {
 	})
 }
 
-func TestFileGetsLooksThatOnlyAddNodes(t *testing.T) {
+func TestFileGetsPeeksThatOnlyAddNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "nodes")
 		write := func(text string) { require.NoError(t, os.WriteFile(path, []byte(text), 0o600)) }
@@ -286,8 +286,9 @@ func TestScanIgnoresErrorsAndRotatingSubsets(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSite()
-				s.form(t, &strategy.Poll{Interval: time.Hour, Ask: func(ctx context.Context) (strategy.Set, error) {
-					if polls.KindOf(ctx) == polls.Poll {
+				var calls int
+				s.form(t, &strategy.Poll{Interval: time.Hour, Ask: func(context.Context) (strategy.Set, error) {
+					if calls++; calls == 1 {
 						return strategy.Set{Nodes: strategy.Nodes("test", "a@h", "b@h", "c@h")}, nil
 					}
 					return strategy.Set{Nodes: strategy.Nodes("test", strings.Fields(c.found)...)}, c.err
