@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gonode/internal/cluster/polls"
 )
 
 // text formats a set as its node names and addresses, followed by the error if the set is partial.
@@ -66,6 +68,47 @@ func TestPoll(t *testing.T) {
 		cancel(stop)
 		require.ErrorIs(t, <-done, stop)
 	})
+}
+
+func TestPeeksAndScansIgnoreErrorsAndRotatingSubsets(t *testing.T) {
+	for name, c := range map[string]struct {
+		found string
+		err   error
+		want  string // the next set, if there is one
+	}{
+		"one more":         {found: "a@h b@h c@h d@h", want: "a@h b@h c@h d@h"},
+		"one is replaced":  {found: "a@h b@h d@h", want: "a@h b@h c@h d@h"},
+		"another subset":   {found: "d@h e@h f@h"},
+		"fewer nodes":      {found: "a@h"},
+		"the query failed": {found: "a@h b@h c@h d@h", err: errors.New("timeout")},
+	} {
+		for _, start := range []func(*polls.Tracker){(*polls.Tracker).StartPeeks, (*polls.Tracker).Scan} {
+			synctest.Test(t, func(t *testing.T) {
+				calls := 0
+				query := func(context.Context) (Set, error) {
+					if calls++; calls == 1 {
+						return Set{Nodes: Nodes("test", "a@h", "b@h", "c@h")}, nil
+					}
+					return Set{Nodes: Nodes("test", strings.Fields(c.found)...)}, c.err
+				}
+				var tracker polls.Tracker
+				out := make(chan Set, 10)
+				p := &Poll{Interval: time.Hour, Ask: query, Peek: query}
+				go p.Run(polls.WithTracker(t.Context(), &tracker), out) // exits when the test ends
+				synctest.Sleep(time.Second)
+				require.Equal(t, "a@h b@h c@h", text(<-out), name)
+				require.Empty(t, out, "no application has waited yet")
+
+				start(&tracker)
+				synctest.Sleep(time.Second)
+				if c.want != "" {
+					require.NotEmpty(t, out, name)
+					require.Equal(t, c.want, text(<-out), name)
+				}
+				require.Empty(t, out, name)
+			})
+		}
+	}
 }
 
 func TestMerge(t *testing.T) {

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -269,35 +268,4 @@ func TestScansAreLimitedAndConfirmNoWrongResult(t *testing.T) {
 		require.InDelta(t, 9, queries, 2)
 		require.Equal(t, "a@h b@h c@h", s.members())
 	})
-}
-
-func TestScanIgnoresErrorsAndRotatingSubsets(t *testing.T) {
-	for name, c := range map[string]struct {
-		found string
-		err   error
-		want  int
-	}{
-		"one more":         {found: "a@h b@h c@h d@h", want: 4},
-		"one is replaced":  {found: "a@h b@h d@h", want: 4},
-		"another subset":   {found: "d@h e@h f@h", want: 3},
-		"fewer nodes":      {found: "a@h", want: 3},
-		"the query failed": {found: "a@h b@h c@h d@h", err: errors.New("timeout"), want: 3},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				s := newSite()
-				var calls int
-				s.form(t, &strategy.Poll{Interval: time.Hour, Ask: func(context.Context) (strategy.Set, error) {
-					if calls++; calls == 1 {
-						return strategy.Set{Nodes: strategy.Nodes("test", "a@h", "b@h", "c@h")}, nil
-					}
-					return strategy.Set{Nodes: strategy.Nodes("test", strings.Fields(c.found)...)}, c.err
-				}})
-				s.engine.Up("new@h", discovery.ViaPeer, false)
-				s.await("new@h", time.Second)
-				require.Equal(t, c.want, s.engine.Sources()[0].Nodes)
-				s.requireNoFailure(t)
-			})
-		})
-	}
 }

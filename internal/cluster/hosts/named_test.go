@@ -62,11 +62,9 @@ func (n *network) set(host, names string) {
 func TestNamedTellsExplicitPatternFromWildcard(t *testing.T) {
 	for basename, want := range map[string]strategy.Basis{"*": strategy.BasisHost, "shop*": strategy.BasisPattern} {
 		synctest.Test(t, func(t *testing.T) {
-			loop := strategy.Poll{Interval: time.Minute, Ask: func(context.Context) (strategy.Set, error) {
-				return strategy.Set{Nodes: []strategy.Node{{Name: "go@one", Basename: basename}}}, nil
-			}}
+			find := findOnce(strategy.Node{Name: "go@one", Basename: basename})
 			names := &network{names: map[string]string{"one": "shop1"}}
-			set := strategytest.Run(t, &Named{Find: loop.Run, Interval: time.Minute, Client: names}).Next()
+			set := strategytest.Run(t, &Named{Find: find, Interval: time.Minute, Client: names}).Next()
 			require.Equal(t, want, set.Nodes[0].Basis, basename)
 		})
 	}
@@ -103,10 +101,7 @@ func TestNamedListsNodesOnEachHost(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				loop := strategy.Poll{Interval: time.Second, Ask: func(context.Context) (strategy.Set, error) {
-					return strategy.Set{Nodes: c.find}, nil
-				}}
-				r := strategytest.Run(t, &Named{Find: loop.Run, Interval: time.Second, Client: &network{
+				r := strategytest.Run(t, &Named{Find: findOnce(c.find...), Interval: time.Second, Client: &network{
 					names: map[string]string{"one": "shop-1 web", "two": "shop-2"},
 				}})
 				set := r.Next()
