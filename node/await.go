@@ -12,17 +12,24 @@ import (
 
 // This file has the functions that gonode_events_standing.erl and gonode_events_stage.erl call.
 
-// maxAwaitChange limits how long awaitChange holds a call.
-const maxAwaitChange = 5 * time.Second
+const (
+	maxAwaitChange = 5 * time.Second // limits how long awaitChange holds a call
+	maxHoldups     = 8               // each name becomes an atom on the waiting node
+)
 
 func (n *Node) awaitCluster(ctx context.Context, hasJoined bool) etf.Tuple {
 	caller, _ := Caller(ctx)
-	return standingTerm(n.engine.Await(string(caller.Node), hasJoined))
+	stage := form.StageWaiting
+	if hasJoined {
+		stage = form.StageJoined
+	}
+	n.engine.SetStage(string(caller.Node), stage)
+	return standingTerm(n.engine.Await(string(caller.Node)))
 }
 
 func (n *Node) wentOn(ctx context.Context) {
 	caller, _ := Caller(ctx)
-	n.engine.WentOn(string(caller.Node))
+	n.engine.SetStage(string(caller.Node), form.StageWentOn)
 }
 
 func (n *Node) awaitFirst(ctx context.Context) etf.Tuple {
@@ -38,9 +45,12 @@ func (n *Node) awaitChange(ctx context.Context, milliseconds uint32) bool {
 	return n.engine.AwaitChange(ctx, string(caller.Node))
 }
 
-// standingTerm returns {State, Peers, Holdups}.
+// standingTerm returns {State, Peers, Holdups}. A node that has to leave is waiting too, and the term then has the peers to leave.
 func standingTerm(s form.Standing) etf.Tuple {
-	return etf.Tuple{gen.Atom(s.State), nodeAtoms(s.Peers), nodeAtoms(s.Holdups)}
+	if s.State == form.StateLeave {
+		s.State = form.StateWaiting
+	}
+	return etf.Tuple{gen.Atom(s.State), nodeAtoms(s.Peers), nodeAtoms(s.Holdups[:min(len(s.Holdups), maxHoldups)])}
 }
 
 func nodeAtoms(names []string) etf.List {

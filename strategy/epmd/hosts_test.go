@@ -196,9 +196,10 @@ func TestRefreshReadsHostsFile(t *testing.T) {
 		time.Sleep(time.Second)
 		write(t, path, "'a'.\n")
 		since := time.Now()
-		require.False(t, tracker.Refresh(since))
+		require.False(t, tracker.IsFresh(since))
+		tracker.Refresh(since)
 		r.Until("na@a")
 		synctest.Wait()
-		require.True(t, tracker.Refresh(since))
+		require.True(t, tracker.IsFresh(since))
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"ergo.services/ergo/gen"
 
 	"gonode/etf"
+	"gonode/internal/cluster/await"
 	"gonode/internal/cluster/form"
 	"gonode/internal/otp/evaluate"
 )
@@ -92,6 +93,23 @@ func (r *remote) Identify(c form.Call, peer string, done func(int64, error)) {
 // Dial implements [form.Remote].
 func (r *remote) Dial(c form.Call, to string, done func(error)) {
 	r.apply(c, done, "net_kernel", "connect_node", gen.Atom(to))
+}
+
+// Search implements [form.Remote].
+func (r *remote) Search(c form.Call, q await.Request, done func(await.Findings, error)) {
+	if q.Search == nil {
+		r.evaluate(c, "handshakes.erl", inputs{"Strangers": atoms(q.Handshakes), "Limit": c.Limit.Milliseconds()}, done)
+		return
+	}
+	hosts := make(map[string][]string)
+	for entry := range q.Search {
+		name, host, isNode := strings.Cut(entry, "@")
+		if !isNode {
+			name, host = "", entry
+		}
+		hosts[host] = append(hosts[host], name)
+	}
+	r.evaluate(c, "search.erl", inputs{"Self": gen.Atom(r.Self), "Hosts": hosts, "Limit": c.Limit.Milliseconds()}, done)
 }
 
 // Echo implements [form.Remote].

@@ -1,11 +1,17 @@
 package await
 
 import (
+	"context"
 	"errors"
+	"net"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"gonode/dist/handshake"
+	"gonode/epmd"
 )
 
 var epoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -25,32 +31,49 @@ func (n *network) settle(w *Waiter, e Evidence, d time.Duration) Verdict {
 	for now := epoch; now.Before(epoch.Add(d)); now = now.Add(100 * time.Millisecond) {
 		v = w.Judge(e, now)
 		done := now.Add(time.Millisecond)
-		if v.Search != nil {
+		if v.Request == nil {
+			continue
+		}
+		q := *v.Request
+		if q.Search != nil {
 			n.searches++
 			var found []Sighting
 			for _, s := range n.running {
-				if v.Search.includes(s.Name) {
+				if q.Search.includes(s.Name) {
 					found = append(found, s)
 				}
 			}
-			w.Searched(v.Search, found, n.err, done)
-		}
-		if v.Handshakes != nil {
+			w.Done(q, Findings{Sightings: found}, n.err, done)
+		} else {
 			n.handshakes++
-			w.Tried(n.accepts, nil, done)
+			w.Done(q, Findings{Accepts: n.accepts}, nil, done)
 		}
 	}
 	return v
 }
 
-func missing(name string, n Node) Evidence {
-	return Evidence{IsDiscovered: true, Missing: map[string]Node{name: n}}
+// missing returns the evidence about one node. Its dial has begun at the epoch, unless it has no error.
+func missing(name string, d Dial) Evidence {
+	if d.Err != nil {
+		d.Began = epoch
+	}
+	e := Evidence{IsDiscovered: true, OwnName: strings.Clone}
+	e.Add(name, d)
+	return e
 }
+
+func newWaiter() *Waiter { return &Waiter{Name: "shop@a", Since: epoch} }
+
+var (
+	timeout     = Dial{Err: context.DeadlineExceeded}
+	wrongCookie = Dial{Err: handshake.ErrCookie}
+	notAllowed  = Dial{Err: handshake.ErrNotAllowed}
+)
 
 func TestNodeIsFirstOnlyIfNoListedNodeIsRunning(t *testing.T) {
 	const twin, other = "shop@b", "rabbit@b"
 	responding := func(name string) []Sighting { return []Sighting{{Name: name, PortResponds: true}} }
-	openHost := Evidence{IsDiscovered: true, Hosts: []string{"b"}}
+	openHost := missing("gone@b", Dial{IsByHost: true, Err: &epmd.Error{Reason: epmd.ReasonTimeout}})
 	for name, tt := range map[string]struct {
 		evidence Evidence
 		network
@@ -60,36 +83,40 @@ func TestNodeIsFirstOnlyIfNoListedNodeIsRunning(t *testing.T) {
 	}{
 		"no other node is listed":   {evidence: Evidence{IsDiscovered: true}, isFirst: true},
 		"discovery is failing":      {},
-		"a listed node is down":     {evidence: missing(twin, Node{IsNamed: true}), isFirst: true},
-		"it hasn't been dialed yet": {evidence: missing(other, Node{IsUndialed: true}), holdups: []string{other}},
-		"its DNS query fails":       {evidence: Evidence{IsDiscovered: true, Unresolved: []string{twin}}, holdups: []string{twin}},
-		"the search fails":          {evidence: missing(twin, Node{}), err: errors.New("no sockets")},
-		"it refuses the Go node":    {evidence: missing(twin, Node{HasRefused: true, IsIncompatible: true}), holdups: []string{twin}},
+		"a listed node is down":     {evidence: missing(twin, Dial{IsNamed: true, Err: timeout.Err}), isFirst: true},
+		"it hasn't been dialed yet": {evidence: missing(other, Dial{}), holdups: []string{other}},
+		"its DNS query fails":       {evidence: missing(twin, Dial{IsNamed: true, Err: &net.DNSError{IsTimeout: true}}), holdups: []string{twin}},
+		"the search fails":          {evidence: missing(twin, timeout), err: errors.New("no sockets")},
+		"it refuses the Go node":    {evidence: missing(twin, wrongCookie), holdups: []string{twin}},
 		"it is listed by name, and refuses": {
-			evidence: missing(other, Node{IsNamed: true, HasRefused: true}), holdups: []string{other},
+			evidence: missing(other, Dial{IsNamed: true, Err: notAllowed.Err}), holdups: []string{other},
 		},
-		"only the search finds it":   {evidence: missing(twin, Node{}), running: responding(twin), holdups: []string{twin}},
-		"it is only registered":      {evidence: missing(twin, Node{}), running: []Sighting{{Name: twin}}, holdups: []string{twin}},
+		"only the search finds it":   {evidence: missing(twin, timeout), running: responding(twin), holdups: []string{twin}},
+		"it is only registered":      {evidence: missing(twin, timeout), running: []Sighting{{Name: twin}}, holdups: []string{twin}},
 		"it is on an unqueried host": {evidence: openHost, running: responding(twin), holdups: []string{twin}},
+		"its host has been queried": {
+			evidence: missing("gone@b", Dial{IsByHost: true, Err: &epmd.Error{Reason: epmd.ReasonNotFound}}), running: responding(twin), isFirst: true,
+		},
 		"it is excluded": {
-			evidence: Evidence{IsDiscovered: true, Hosts: []string{"b"}, Ignored: []string{twin}}, running: responding(twin), isFirst: true,
+			evidence: Evidence{IsDiscovered: true, Hosts: []string{"b"}, OwnName: func(string) string { return "" }},
+			running:  responding(twin), isFirst: true,
 		},
 
-		"a stranger is unreachable": {evidence: missing(other, Node{}), running: []Sighting{{Name: other}}, isFirst: true},
+		"a stranger is unreachable": {evidence: missing(other, timeout), running: []Sighting{{Name: other}}, isFirst: true},
 		"a stranger has another cookie": {
-			evidence: missing(other, Node{HasRefused: true, IsIncompatible: true}), running: responding(other), isFirst: true,
+			evidence: missing(other, wrongCookie), running: responding(other), isFirst: true,
 		},
 		"the booting node has that cookie": {
-			evidence: missing(other, Node{HasRefused: true, IsIncompatible: true}),
+			evidence: missing(other, wrongCookie),
 			running:  []Sighting{{Name: other, PortResponds: true, HasOtherCookie: true}}, accepts: map[string]bool{other: true},
 			holdups: []string{other}, wantHandshake: true,
 		},
 		"a stranger's allow list has neither node": {
-			evidence: missing(other, Node{HasRefused: true}), running: responding(other), accepts: map[string]bool{other: false},
+			evidence: missing(other, notAllowed), running: responding(other), accepts: map[string]bool{other: false},
 			isFirst: true, wantHandshake: true,
 		},
 		"a stranger's allow list has the booting node": {
-			evidence: missing(other, Node{HasRefused: true}), running: responding(other), accepts: map[string]bool{other: true},
+			evidence: missing(other, notAllowed), running: responding(other), accepts: map[string]bool{other: true},
 			holdups: []string{other}, wantHandshake: true,
 		},
 		"a stranger on an unqueried host rejects it": {
@@ -97,7 +124,7 @@ func TestNodeIsFirstOnlyIfNoListedNodeIsRunning(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			v := tt.settle(&Waiter{Name: "shop@a"}, tt.evidence, time.Minute)
+			v := tt.settle(newWaiter(), tt.evidence, time.Minute)
 			require.Equal(t, tt.isFirst, v.IsFirst)
 			require.Equal(t, tt.holdups, v.Holdups)
 			require.Equal(t, map[bool]int{true: 1}[tt.wantHandshake], tt.handshakes)
@@ -113,63 +140,49 @@ func TestStrangerThatTimesOutCountsUntilItRejectsOrStops(t *testing.T) {
 		func(n *network) { n.running = nil },
 	} {
 		n := &network{running: []Sighting{{Name: paused, PortResponds: true}}}
-		w := &Waiter{Name: "shop@a"}
-		require.Equal(t, []string{paused}, n.settle(w, missing(paused, Node{}), 10*time.Second).Holdups)
+		w := newWaiter()
+		require.Equal(t, []string{paused}, n.settle(w, missing(paused, timeout), 10*time.Second).Holdups)
 		end(n)
-		require.True(t, n.settle(w, missing(paused, Node{}), 15*time.Second).IsFirst)
+		require.True(t, n.settle(w, missing(paused, timeout), 15*time.Second).IsFirst)
 	}
 }
 
 func TestSearchCountsOnlyWhileItIsCurrent(t *testing.T) {
-	w := &Waiter{Name: "shop@a"}
-	e := missing("shop@b", Node{})
+	w := newWaiter()
+	e := missing("shop@b", timeout)
 	v := w.Judge(e, epoch)
 	require.False(t, v.IsFirst)
-	require.True(t, w.Objects(epoch), "its search may still find a node")
-	require.Nil(t, w.Judge(e, epoch).Search, "one request is in progress")
+	require.True(t, v.Objects, "its search may still find a node")
+	require.Nil(t, w.Judge(e, epoch).Request, "one request is in progress")
 
-	w.Searched(v.Search, nil, nil, epoch)
-	require.True(t, w.Judge(e, epoch).IsFirst)
-	require.False(t, w.Objects(epoch))
-	require.Zero(t, w.UnsureUntil())
+	w.Done(*v.Request, Findings{}, nil, epoch)
+	require.Equal(t, Verdict{IsFirst: true}, w.Judge(e, epoch))
 
-	longer := Evidence{IsDiscovered: true, Missing: e.Missing, Hosts: []string{"c"}}
+	longer := e
+	longer.Hosts = []string{"c"}
 	v = w.Judge(longer, epoch)
 	require.False(t, v.IsFirst)
-	require.Equal(t, Search{"shop@b": true, "c": true}, v.Search)
-
-	later := epoch.Add(resultsLast)
-	require.False(t, w.Objects(later), "it has stopped waiting")
-	require.False(t, w.Judge(e, later).IsFirst)
-	require.True(t, w.UnsureUntil().After(later))
+	require.Equal(t, Search{"shop@b": true, "c": true}, v.Request.Search)
+	require.False(t, w.Judge(e, epoch.Add(ResultsLast)).IsFirst)
 }
 
 // Beside a host that drops packets, both the dial and the search take seconds.
 func TestSearchAddsNoDelayToSlowDial(t *testing.T) {
 	const searchTime, dialTime = 3500 * time.Millisecond, 14 * time.Second
-	w := &Waiter{Name: "shop@a"}
-	var running Search
+	w := newWaiter()
+	var running *Request
 	var doneAt time.Time
 	for now := epoch; now.Before(epoch.Add(dialTime)); now = now.Add(100 * time.Millisecond) {
 		if running != nil && !now.Before(doneAt) {
-			w.Searched(running, nil, nil, now)
+			w.Done(*running, Findings{}, nil, now)
 			running = nil
 		}
-		v := w.Judge(missing("shop@b", Node{IsUndialed: true}), now)
+		v := w.Judge(missing("shop@b", Dial{}), now)
 		require.False(t, v.IsFirst)
-		if v.Search != nil {
-			running, doneAt = v.Search, now.Add(searchTime)
+		require.Equal(t, []string{"shop@b"}, v.Dials)
+		if v.Request != nil {
+			running, doneAt = v.Request, now.Add(searchTime)
 		}
 	}
-	require.True(t, w.Judge(missing("shop@b", Node{}), epoch.Add(dialTime)).IsFirst)
-}
-
-func TestOnlyFirstFailureInSeriesIsNew(t *testing.T) {
-	w := &Waiter{Name: "shop@a"}
-	failure := errors.New("no sockets")
-	var isNew []bool
-	for _, err := range []error{failure, failure, nil, failure} {
-		isNew = append(isNew, w.Searched(Search{}, nil, err, epoch))
-	}
-	require.Equal(t, []bool{true, false, false, true}, isNew)
+	require.True(t, w.Judge(missing("shop@b", timeout), epoch.Add(dialTime)).IsFirst)
 }

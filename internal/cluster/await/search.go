@@ -2,6 +2,19 @@ package await
 
 import "strings"
 
+// A Request runs on the booting node. It is either a search or a list of handshakes.
+type Request struct {
+	Search     Search
+	Handshakes []string // the strangers to which it opens a hidden connection, and closes that again
+	IsRetry    bool     // the previous request has failed
+}
+
+// Findings are the result of a [Request].
+type Findings struct {
+	Sightings []Sighting
+	Accepts   map[string]bool // whether each stranger has accepted, if it has responded in time
+}
+
 // A Search is a set of nodes for the booting node to look for. An entry without an @ stands for any node on that host.
 type Search map[string]bool
 
@@ -14,8 +27,8 @@ type Sighting struct {
 
 // searchFor returns the search that can complete the evidence.
 func searchFor(e Evidence) Search {
-	s := make(Search, len(e.Missing)+len(e.Hosts))
-	for name := range e.Missing {
+	s := make(Search, len(e.missing)+len(e.Hosts))
+	for name := range e.missing {
 		s[name] = true
 	}
 	for _, host := range e.Hosts {

@@ -17,6 +17,7 @@ import (
 	"gonode/discovery"
 	"gonode/epmd"
 	"gonode/events"
+	"gonode/internal/cluster/form"
 	"gonode/internal/cluster/hosts"
 	"gonode/internal/cluster/polls"
 	"gonode/strategy"
@@ -49,7 +50,8 @@ func (s *site) form(t *testing.T, finder strategy.Strategy) {
 // await calls await_cluster on a connected node, and keeps it waiting for the given time.
 func (s *site) await(name string, period time.Duration) {
 	for end := time.Now().Add(period); time.Now().Before(end); <-time.After(200 * time.Millisecond) {
-		s.engine.Await(name, false)
+		s.engine.SetStage(name, form.StageWaiting)
+		s.engine.Await(name)
 	}
 }
 

@@ -1,9 +1,11 @@
 package form
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -52,6 +54,21 @@ func TestNodesBootIntoOneCluster(t *testing.T) {
 	})
 }
 
+// Neither the Go node nor a reaches the member. b does, and would follow a into a second cluster, but hasn't called await_cluster yet.
+func TestPeerThatHasNotAskedYetKeepsNodeFromBeingFirst(t *testing.T) {
+	s := &scenario{world: newWorld(), t: t}
+	s.do("start", "shop@m")
+	s.do("blind", "0", "shop@m")
+	s.do("cut", "shop@a", "/", "shop@m")
+	s.do("start", "shop@a", "shop@b", "awaits=true")
+	s.after(time.Second, func() { s.awaitCluster(s.nodes["shop@a"]) })
+	s.wait(30 * time.Second)
+	require.Equal(t, Standing{State: StateUnknown, Holdups: []string{"shop@b"}}, s.standing(s.rules[0], s.nodes["shop@a"]))
+	s.do("kill", "shop@m")
+	s.wait(10 * time.Second)
+	require.Equal(t, 1, s.clusters, s.history())
+}
+
 // boot starts nodes within the given time. Each calls await_cluster soon afterwards.
 func (s *scenario) boot(names []string, within time.Duration) {
 	for _, name := range names {
@@ -71,9 +88,9 @@ func (s *scenario) awaitCluster(n *beam) {
 	states := make(map[StandingState]bool)
 	mustLeave, lacksPeer := false, false
 	for _, rules := range s.rules {
-		standing := s.confirmedStanding(rules, n)
+		standing := s.standing(rules, n)
 		states[standing.State] = true
-		mustLeave = mustLeave || standing.State == StateWaiting && len(standing.Peers) > 0
+		mustLeave = mustLeave || standing.State == StateLeave
 		lacksPeer = lacksPeer || slices.ContainsFunc(standing.Peers, func(name string) bool { return n.sees[name] == nil })
 	}
 	hasMember, hasAllPeersOfMembers := false, true
@@ -83,7 +100,7 @@ func (s *scenario) awaitCluster(n *beam) {
 			hasAllPeersOfMembers = hasAllPeersOfMembers && !slices.ContainsFunc(peer.global(), func(m *beam) bool { return m != n && !n.isUp(m) })
 		}
 	}
-	mayGoOn := !states[StateWaiting] && !lacksPeer && (states[StateFirst] || states[StateJoined])
+	mayGoOn := !states[StateWaiting] && !mustLeave && !lacksPeer && (states[StateFirst] || states[StateJoined])
 	if mayGoOn || hasMember && hasAllPeersOfMembers {
 		s.done = append(s.done, fmt.Sprint(s.now.Format("04:05.000 "), n.name, " boots with ", slices.Sorted(maps.Keys(n.sees))))
 		if !hasMember {
@@ -98,36 +115,48 @@ func (s *scenario) awaitCluster(n *beam) {
 	s.after(250*time.Millisecond, func() { s.awaitCluster(n) })
 }
 
-// confirmedStanding follows package engine. A search finds the running nodes to which n has a route.
-func (w *world) confirmedStanding(rules *Rules, n *beam) Standing {
-	members := w.listingsFor(rules)
-	rules.Update(members, w.now)
-	gather := func(judged []string) await.Evidence {
-		evidence := await.Evidence{IsDiscovered: true, Missing: make(map[string]await.Node)}
-		for _, m := range members {
-			if m.Up.IsZero() && !slices.Contains(judged, m.Name) {
-				evidence.Missing[m.Name] = await.Node{IsUndialed: m.IsPending}
+// standing asks one Go node. That supplies only facts, and runs what the rules request.
+func (w *world) standing(rules *Rules, n *beam) Standing {
+	listings := w.listingsFor(rules)
+	rules.Update(listings, w.now)
+	rules.SetStage(n.name, StageWaiting)
+	evidence := await.Evidence{IsDiscovered: true, OwnName: strings.Clone}
+	for _, m := range listings {
+		if m.Up.IsZero() {
+			evidence.Add(m.Name, await.Dial{Began: w.dialedAt[dial{rules, m.Name}], Err: context.DeadlineExceeded})
+		}
+	}
+	standing, inquiry := rules.Await(n.name, evidence, w.now)
+	for _, name := range inquiry.Dials {
+		if began := w.now; !w.nodes[name].isPending {
+			w.after(20*time.Millisecond, func() { w.dialedAt[dial{rules, name}] = began })
+		}
+	}
+	for _, q := range inquiry.Searches {
+		w.execute(rules, q)
+	}
+	return standing
+}
+
+type dial struct {
+	from *Rules
+	to   string
+}
+
+// Search finds the running nodes to which the node has a route.
+func (s *simulated) Search(c Call, q await.Request, done func(await.Findings, error)) {
+	s.run(c, done, func(n *beam, reply func(time.Duration, await.Findings)) {
+		var found await.Findings
+		took := 10 * time.Millisecond
+		for _, name := range slices.Sorted(maps.Keys(q.Search)) {
+			if s.cut[[2]string{n.name, name}] {
+				took = c.Limit
+			} else if other := s.nodes[name]; other.running && !n.isUp(other) {
+				found.Sightings = append(found.Sightings, await.Sighting{Name: name, PortResponds: true})
 			}
 		}
-		return evidence
-	}
-	rules.SetStage(n.name, StageWaiting)
-	standing, verdict := rules.Confirm(n.name, rules.Await(n.name), gather, w.now)
-	if verdict.Search == nil {
-		return standing
-	}
-	var sightings []await.Sighting
-	took := 10 * time.Millisecond
-	for _, name := range slices.Sorted(maps.Keys(verdict.Search)) {
-		if w.cut[[2]string{n.name, name}] {
-			took = 3500 * time.Millisecond
-		} else if other := w.nodes[name]; other.running && !n.isUp(other) {
-			sightings = append(sightings, await.Sighting{Name: name, PortResponds: true})
-		}
-	}
-	waiter := rules.Waiter(n.name)
-	w.after(took, func() { waiter.Searched(verdict.Search, sightings, nil, w.now) })
-	return standing
+		reply(took, found)
+	})
 }
 
 // goOn lets n's application stop waiting.
@@ -138,7 +167,7 @@ func (w *world) goOn(n *beam) {
 	}
 }
 
-// membersFor returns the nodes as one Go node sees them.
+// listingsFor returns the nodes as one Go node sees them.
 func (w *world) listingsFor(rules *Rules) []Listing {
 	members := w.listings()
 	for i, m := range members {

@@ -67,7 +67,7 @@ func (rules *Rules) isKeptApart(g *group, groups []*group, orders *Orders) bool 
 		return true
 	}
 	// Another Go node may have separated them, so that some can join a cluster which the local node can't see.
-	mayHaveBeenSeparated := func(n *node) bool { return !n.lostAt.IsZero() && !orders.due(n.waiter.UnsureUntil()) }
+	mayHaveBeenSeparated := func(n *node) bool { return !n.lostAt.IsZero() && !orders.due(n.unsureUntil) }
 	if rules.anyNode(g, mayHaveBeenSeparated) {
 		return true
 	}

@@ -3,6 +3,7 @@ package form
 import (
 	"time"
 
+	"gonode/internal/cluster/await"
 	"gonode/internal/otp/evaluate"
 )
 
@@ -31,6 +32,8 @@ type Remote interface {
 	Identify(c Call, peer string, done func(int64, error))
 	// Dial connects the node to another one, without a lock.
 	Dial(c Call, to string, done func(error))
+	// Search has a booting node look for other nodes. The limit applies to each step.
+	Search(c Call, q await.Request, done func(await.Findings, error))
 	// Echo makes the smallest possible call to the node.
 	Echo(c Call, done func(error))
 }

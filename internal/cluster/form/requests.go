@@ -3,11 +3,12 @@ package form
 import (
 	"time"
 
+	"gonode/internal/cluster/await"
 	"gonode/internal/otp/evaluate"
 )
 
 // A Request is something that the rules want to find out or change. It is a pointer to a [Watch], [Probe], [PortCheck], [Connect],
-// [Dial], [Identify], [Ping] or [Replace]. Each but Ping runs on the node From.
+// [Dial], [Identify], [Ping], [Replace] or [Search]. Each but Ping runs on the node From.
 type Request interface {
 	// Run takes the steps of the request, and then calls done once. It doesn't use the Rules, so it may run concurrently with them.
 	Run(remote Remote, done func(Answer, error))
@@ -24,10 +25,11 @@ type Answer struct {
 	Reason  string   // for Probe and PortCheck: the reason for one of the failures
 	ID      int64    // for Identify: the node's View.ID, or zero if it did not respond
 
-	cause    cause       // of Reason
-	unproven []string    // for Probe: names under which a node has responded that may not be the one that is meant
-	method   probeMethod // for Probe: what it has shown about From
-	isSilent bool        // for Ping: the node has responded to nobody; it is in Reached if its port has
+	cause    cause          // of Reason
+	unproven []string       // for Probe: names under which a node has responded that may not be the one that is meant
+	method   probeMethod    // for Probe: what it has shown about From
+	findings await.Findings // for Search
+	isSilent bool           // for Ping: the node has responded to nobody; it is in Reached if its port has
 }
 
 // Watch returns From's [View] as soon as its version differs from the given one, or one of From's connections changes.

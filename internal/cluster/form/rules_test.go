@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gonode/events"
+	"gonode/internal/cluster/await"
 	"gonode/internal/testkit/scripttest"
 )
 
@@ -177,9 +178,9 @@ func (w *world) run(command string, args []string) (string, error) {
 	case "await":
 		standing := w.await(w.nodes[args[0]])
 		text := strings.Join(append([]string{string(standing.State)}, standing.Holdups...), " ")
-		if standing.State == StateWaiting && len(standing.Peers) > 0 {
+		if standing.State == StateLeave {
 			_, err := w.run("leave", args)
-			return text + " and leaves", err
+			return text, err
 		}
 		return text, nil
 	case "link":
@@ -312,7 +313,7 @@ func (w *world) run(command string, args []string) (string, error) {
 func (w *world) await(n *beam) Standing {
 	w.rules[0].Update(w.listings(), w.now)
 	w.rules[0].SetStage(n.name, StageWaiting)
-	standing := w.rules[0].Await(n.name)
+	standing, _ := w.rules[0].Await(n.name, await.Evidence{IsDiscovered: true}, w.now)
 	if standing.State == StateFirst || standing.State == StateJoined {
 		w.goOn(n)
 	}

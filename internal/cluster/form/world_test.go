@@ -33,6 +33,7 @@ type world struct {
 	watches  []watch
 
 	unreachable map[*Rules][]string // the nodes that a Go node can't connect to
+	dialedAt    map[dial]time.Time  // when its last failed dial began
 
 	// overlapped is when a node last connected to an unformed node whose peers aren't connected to each other. The rules don't see
 	// an unformed node's connections, so they can't foresee what global does then.
@@ -140,6 +141,7 @@ func newWorld() *world {
 	}
 	w.rules = []*Rules{New(w.random.Float64)}
 	w.unreachable = map[*Rules][]string{}
+	w.dialedAt = map[dial]time.Time{}
 	return w
 }
 

@@ -12,7 +12,7 @@ func TestResultsAreFreshOnceEveryLoopHasPolledAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var tracker Tracker
 		ctx := WithTracker(t.Context(), &tracker)
-		require.True(t, tracker.Refresh(time.Now()), "a strategy that doesn't poll")
+		require.True(t, tracker.IsFresh(time.Now()), "a strategy that doesn't poll")
 
 		slow, closed := Register(ctx), Register(ctx)
 		early := slow.Begin()
@@ -20,13 +20,15 @@ func TestResultsAreFreshOnceEveryLoopHasPolledAgain(t *testing.T) {
 		since := time.Now()
 		closed.Close()
 		slow.Deliver(early)
-		require.False(t, tracker.Refresh(since), "the poll began too early")
+		require.False(t, tracker.IsFresh(since), "the poll began too early")
+		tracker.Refresh(since)
 		require.Len(t, slow.Hurry(), 1)
 
 		began := slow.Begin()
-		require.False(t, tracker.Refresh(since), "the poll hasn't returned")
+		require.False(t, tracker.IsFresh(since), "the poll hasn't returned")
+		tracker.Refresh(since)
 		require.Empty(t, slow.Hurry(), "one poll is enough")
 		slow.Deliver(began)
-		require.True(t, tracker.Refresh(since))
+		require.True(t, tracker.IsFresh(since))
 	})
 }

@@ -2,12 +2,12 @@
 %% omits those that it is connected to.
 %%
 %% Input:   Self - the Go node
-%% Input:   Hosts - {Host, Names} for each host, with binaries. The atom any among the names stands
-%%          for every node that epmd has.
+%% Input:   Hosts - a map from each host to a list of names, as binaries. An empty name stands for
+%%          every node that epmd has.
 %% Input:   Limit - the time for each step, in milliseconds
 %% Uses:    batches.erl - FlatMap
 %% Uses:    reach.erl - Within, Resolve, ReachAndHold
-%% Result:  A list of await.Sighting.
+%% Result:  An await.Findings with the sightings.
 %% Cost:    One epmd query for each host, and one port check for each node that is registered there.
 %%          Without epmd, one port check for each name.
 
@@ -35,10 +35,10 @@ Registered = fun(Host) ->
 end,
 
 CandidatesOn = fun({Host, Names}) ->
-    Found = case {UsesEPMD, lists:member(any, Names)} of
+    Found = case {UsesEPMD, lists:member(<<>>, Names)} of
         {true, true} -> Registered(Host);
         {true, false} -> [Name || Name <- Registered(Host), lists:member(Name, Names)];
-        {false, _} -> Names -- [any]
+        {false, _} -> Names -- [<<>>]
     end,
     [NodeOf(Name, Host) || Name <- Found]
 end,
@@ -62,4 +62,5 @@ Sight = fun(Node) ->
     end
 end,
 
-FlatMap(Sight, FlatMap(CandidatesOn, Hosts) -- [node() | nodes(connected)]).
+Candidates = FlatMap(CandidatesOn, maps:to_list(Hosts)) -- [node() | nodes(connected)],
+#{sightings => FlatMap(Sight, Candidates)}.

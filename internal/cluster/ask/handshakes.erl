@@ -6,7 +6,7 @@
 %% Uses:    batches.erl - FlatMap
 %% Uses:    hidden.erl - ConnectBriefly
 %% Uses:    reach.erl - Within, Find
-%% Result:  A map from each node that has responded to whether it has accepted.
+%% Result:  An await.Findings that tells which nodes have accepted.
 %% Cost:    One short-lived connection for each node, or else an error in that node's log.
 %%          With TLS, also up to two port checks.
 
@@ -38,4 +38,4 @@ end,
 %% A dial that joins a pending attempt can fail at once with that attempt's timeout.
 IsIdle = fun(Node) -> net_kernel:node_info(Node, state) =/= {ok, pending} end,
 
-maps:from_list(FlatMap(Try, lists:filter(IsIdle, Strangers))).
+#{accepts => maps:from_list(FlatMap(Try, lists:filter(IsIdle, Strangers)))}.

@@ -1,7 +1,6 @@
-%% Calls a function for many items in parallel. If a call raises an exception, so does FlatMap,
+%% Calls a function for 64 items at a time. If a call raises an exception, so does FlatMap,
 %% because a crash must not pass for a node that isn't running.
 %%
-%% Input:   BatchSize - how many calls run at once
 %% Defines: FlatMap
 %% Cost:    One process for each call.
 
@@ -9,7 +8,7 @@ FlatMap = fun
     FlatMap(_Function, []) ->
         [];
     FlatMap(Function, Items) ->
-        {Batch, Rest} = lists:split(min(BatchSize, length(Items)), Items),
+        {Batch, Rest} = lists:split(min(64, length(Items)), Items),
         Calls = [erpc:send_request(node(), erlang, apply, [Function, [Item]]) || Item <- Batch],
         lists:flatmap(fun erpc:receive_response/1, Calls) ++ FlatMap(Function, Rest)
 end,
