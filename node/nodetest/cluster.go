@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"gonode/node"
 	"gonode/strategy"
@@ -20,9 +21,12 @@ type Cluster struct {
 	// Node is the Go node. Its default name is gonode@127.0.0.1.
 	Node *node.Node
 
-	t        testing.TB
-	launcher *launcher
-	changed  chan struct{} // tells discover that running has changed
+	t          testing.TB
+	launcher   *launcher
+	changed    chan struct{} // tells discover that running has changed
+	forms      bool          // the Go node connects the Erlang nodes to each other
+	split      split
+	settleTime time.Duration
 
 	mu      sync.Mutex
 	running map[string]*erlangNode // by full name
@@ -35,12 +39,16 @@ type Cluster struct {
 func NewCluster(t testing.TB, change ...func(*node.Config)) *Cluster {
 	t.Helper()
 	erlang := findErlang(t)
-	c := &Cluster{t: t, changed: make(chan struct{}, 1), running: make(map[string]*erlangNode)}
+	c := &Cluster{t: t, changed: make(chan struct{}, 1), running: make(map[string]*erlangNode), settleTime: settleTime}
 	defaults := func(cfg *node.Config) {
 		cfg.Name = "gonode@127.0.0.1"
 		cfg.Topologies = []strategy.Source{{Name: "nodetest", Strategy: strategy.Func(c.discover)}}
 	}
-	c.Node, _ = start(t, new(network), "go", append([]func(*node.Config){defaults}, change...)...)
+	observe := func(cfg *node.Config) {
+		c.forms = slices.ContainsFunc(cfg.Topologies, func(s strategy.Source) bool { return s.Form })
+	}
+	change = append([]func(*node.Config){defaults}, change...)
+	c.Node, _ = start(t, new(network), "go", append(change, observe)...)
 	c.launcher = newLauncher(t, erlang, c.Node)
 	return c
 }
@@ -56,14 +64,19 @@ func Form(cfg *node.Config) {
 // stopped or killed, start it again with the same name.
 //
 // The flags are passed to erl, as in Start("shop", "-s", "shop"). Start returns once the code that they run has returned and
-// the Go node is connected. It doesn't wait for the Erlang nodes to connect to each other.
+// the Go node is connected. To wait until the Erlang nodes are connected to each other, call [Cluster.AwaitMesh].
+//
+// During a [Cluster.Split], the node must be on one of the sides. If the Go node is on another, it doesn't connect.
 //
 // The peer is valid until the node exits. Its simulated faults, such as [Peer.Disconnect], affect only its connection to the
 // Go node.
 func (c *Cluster) Start(name string, flags ...string) *Peer {
 	c.t.Helper()
 	name = fullName(name)
-	e := c.launcher.launch(name, flags)
+	if _, hasSide := c.split[name]; c.split != nil && !hasSide {
+		c.t.Fatalf("start the Erlang node %s: it is on no side of the split", name)
+	}
+	e := c.launcher.launch(name, flags, c.split.beyond(name))
 	c.update(func() { c.running[name] = e }) // the node's boot may wait for the cluster
 	return e.peer()
 }

@@ -2,6 +2,7 @@ package nodetest
 
 import (
 	"bufio"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -79,8 +80,8 @@ type erl struct {
 	exited    chan struct{}
 }
 
-// start starts the Erlang node that h represents. Its output goes to log.
-func (in installation) start(h *host, epmdPort int, flags []string, log io.Writer) (*erl, error) {
+// start starts the Erlang node that h represents. It rejects the unreachable nodes, and its output goes to log.
+func (in installation) start(h *host, epmdPort int, flags, unreachable []string, log io.Writer) (*erl, error) {
 	cmd := exec.Command("erl", "-boot", "no_dot_erlang", "-noshell",
 		"-name", h.name, "-start_epmd", "false", "-kernel", "inet_dist_use_interface", "{127,0,0,1}")
 	cmd.Args = slices.Concat(cmd.Args, evalFlags(obeyStdin, startClients, printListening), flags, evalFlags(printBooted))
@@ -108,10 +109,16 @@ func (in installation) start(h *host, epmdPort int, flags []string, log io.Write
 		defer close(e.exited)
 		e.read(stdout, log)
 	}()
-	codePoints := strings.ReplaceAll(fmt.Sprint([]rune(h.cookie)), " ", ",")
-	fmt.Fprintf(stdin, "%s.\n", codePoints) // if the node has exited, await reports it
+	var cookies []string
+	for _, name := range unreachable {
+		cookies = append(cookies, fmt.Sprintf("{%s,%s}", charlist(name), charlist(rand.Text())))
+	}
+	fmt.Fprintf(stdin, "{%s,[%s]}.\n", charlist(h.cookie), strings.Join(cookies, ",")) // if the node has exited, await reports it
 	return e, nil
 }
+
+// charlist formats s as an Erlang list of code points, which needs no escaping.
+func charlist(s string) string { return strings.ReplaceAll(fmt.Sprint([]rune(s)), " ", ",") }
 
 // read copies the node's output to log, except for the lines that report its progress.
 func (e *erl) read(stdout io.Reader, log io.Writer) {
