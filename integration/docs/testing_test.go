@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,12 +27,12 @@ func TestExamplesWithErlangNodesPass(t *testing.T) {
 	needs.Docs(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
 		blocks := manual.Blocks(harness.ReadFile(t, "docs/testing.md"), "go")
-		require.Len(t, blocks, 3, "TestStepsInTestingDocWork checks the first block")
+		require.Len(t, blocks, 4, "TestStepsInTestingDocWork checks the first block")
 		const header = `package cart; import ("testing"; "gonode/events"; "gonode/node/nodetest");`
 		dir := t.TempDir()
 		for name, text := range map[string]string{
 			"cart.erl":     "-module(cart).\n-export([total/1]).\ntotal(Prices) -> lists:sum(Prices).\n",
-			"cart_test.go": header + blocks[1] + blocks[2],
+			"cart_test.go": header + strings.Join(blocks[1:], ""),
 		} {
 			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 		}
@@ -43,6 +44,7 @@ func TestExamplesWithErlangNodesPass(t *testing.T) {
 		succeeds(&n, p)
 		require.Contains(t, p.Stdout.String(), "--- PASS: TestCart")
 		require.Contains(t, p.Stdout.String(), "--- PASS: TestSubscriber")
+		require.Contains(t, p.Stdout.String(), "--- PASS: TestNetsplit")
 	})
 }
 
