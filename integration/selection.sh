@@ -59,6 +59,7 @@ slow_tests=(
   ./integration/cluster:TestFormHealsBeyondPromisedDistance
   ./integration/cluster:TestFormJoinsNodeOnceItIsAllowed
   ./integration/cluster:TestFormSurvivesLostNodeList
+  ./integration/cluster:TestMnesiaExampleSurvivesRareFaults
   # Many nodes, or much data
   ./integration/cluster:TestGonodeEventsSubscribersCallEachNodeThatJoins
   ./integration/cluster:TestFormAcrossRegions

@@ -33,7 +33,7 @@ var testedElsewhere = map[string]string{
 	"docs/events.md erlang":                  "TestEventsDocSnippetsRun",
 	"docs/calling-go.md console":             "TestFirstExampleInCallingGoDocWorks",
 	"docs/calling-go.md elixir":              "TestFirstExampleInCallingGoDocWorks",
-	"docs/waiting.md elixir":                 "TestReleaseKeepsOneDatabaseAndOneSingleton in integration/cluster",
+	"docs/waiting.md elixir":                 "TestMnesiaExampleKeepsItsData in integration/cluster",
 	"docs/migrating.md":                      "TestMigrationGuide",
 	"docs/erlang.md":                         "TestErlangDocWorks",
 	"docs/streams.md elixir":                 "TestGeneratedClientUploads",
