@@ -1,9 +1,11 @@
 package doctor
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -80,6 +82,28 @@ func TestEPMDDescriptionIncludesOwnerAndNodes(t *testing.T) {
 func TestDescribeFullMesh(t *testing.T) {
 	require.Equal(t, "a@h isn't connected to any other visible node", describeFullMesh([]string{"a@h"}))
 	require.Equal(t, "all 2 visible nodes are connected to each other: a@h b@h", describeFullMesh([]string{"a@h", "b@h"}))
+}
+
+func TestHostNameIsOnlyCheckedIfNodesMayUseIt(t *testing.T) {
+	for _, tt := range []struct {
+		self      string
+		nodes     []string
+		isChecked bool
+	}{
+		{"gonode@10.0.0.1", []string{"a@10.0.0.1", "b@fdaa::2"}, false},
+		{"go@10.0.0.1", nil, false},
+		{"gonode@10.0.0.1", []string{"a@10.0.0.1", "b@db.example.org"}, true},
+		{"me@desk.lan", []string{"a@10.0.0.1"}, true},
+		{"", nil, true},
+	} {
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel() // no DNS server is asked
+		f := (&Doctor{Self: tt.self}).hostname(ctx, tt.nodes)
+		require.Equal(t, tt.isChecked, strings.Contains(f.Text, "resolve"), "%v: %s", tt, f.Text)
+		if !tt.isChecked {
+			require.Equal(t, LevelOK, f.Level)
+		}
+	}
 }
 
 func TestLoopbackNamesAreNotRemote(t *testing.T) {

@@ -15,9 +15,10 @@ import (
 	"gonode/internal/util/hostname"
 )
 
-// Host checks this host's name, addresses and epmd. If usesGossip is true, it also checks for multicast support.
-func (d *Doctor) Host(ctx context.Context, usesGossip bool) []Finding {
-	found := []Finding{d.hostname(ctx), d.localEPMD(ctx)}
+// Host checks this host's name, addresses and epmd. nodes are the names of the nodes that matter, or nil if they are unknown. If
+// usesGossip is true, Host also checks for multicast support.
+func (d *Doctor) Host(ctx context.Context, nodes []string, usesGossip bool) []Finding {
+	found := []Finding{d.hostname(ctx, nodes), d.localEPMD(ctx)}
 	if usesGossip {
 		found = append(found, multicast(net.Interfaces()))
 	}
@@ -33,8 +34,14 @@ func ConcludeHost(found []Finding) []Finding {
 	return append(found, ok("host", "", "nothing is wrong on this host; to check a node and its cluster, run gonode doctor NODE"))
 }
 
-func (d *Doctor) hostname(ctx context.Context) Finding {
+func (d *Doctor) hostname(ctx context.Context, nodes []string) Finding {
 	const check = "hostname"
+	if d.Self != "" {
+		nodes = append(slices.Clone(nodes), d.Self)
+	}
+	if len(nodes) > 0 && !slices.ContainsFunc(nodes, hasHostName) {
+		return ok(check, "", "this host's name doesn't matter, because the nodes have IP addresses")
+	}
 	name, err := os.Hostname()
 	if err != nil {
 		return bad(check, "", causeDNS, "this host has no name", "set one with hostnamectl set-hostname").because(err)
@@ -58,6 +65,12 @@ func (d *Doctor) hostname(ctx context.Context) Finding {
 			Fix: "map the host name to its real address in /etc/hosts (Debian maps it to 127.0.1.1)"}
 	}
 	return ok(check, "", fmt.Sprintf("%s (%s) resolves to %s", name, kind, strings.Join(addresses, " ")))
+}
+
+// hasHostName reports whether the part of a node's name after the @ is anything but an IP address.
+func hasHostName(node string) bool {
+	_, host, _ := strings.Cut(node, "@")
+	return net.ParseIP(host) == nil
 }
 
 // isSelfRemote reports whether the host in d.Self is something other than localhost or a loopback address.
