@@ -60,7 +60,9 @@ slow_tests=(
   ./integration/cluster:TestFormJoinsNodeOnceItIsAllowed
   ./integration/cluster:TestFormSurvivesLostNodeList
   ./integration/cluster:TestMnesiaExampleSurvivesRareFaults
+  ./integration/inspect:TestTwoSingletonsPage
   # Many nodes, or much data
+  ./integration/inspect:TestOneDuplicateAmongManyNamesIsFoundWithinMemoryBudget
   ./integration/cluster:TestGonodeEventsSubscribersCallEachNodeThatJoins
   ./integration/cluster:TestFormAcrossRegions
   ./integration/cluster:TestFormDeploymentAcrossRegions

@@ -118,8 +118,8 @@ groups:
       # A partition is one problem of many nodes, so its alert has no label node.
       - alert: GonodeNodeProblem
         expr: >-
-          max by (cluster, namespace, node, kind) (gonode:causes{kind!~"service|gap|split|majority"})
-          or max by (cluster, namespace, kind) (gonode:causes{kind=~"gap|split|majority"})
+          max by (cluster, namespace, node, kind) (gonode:causes{kind!~"service|gap|split|majority|global"})
+          or max by (cluster, namespace, kind) (gonode:causes{kind=~"gap|split|majority|global"})
         for: 1m
         labels:
           severity: critical

@@ -40,7 +40,26 @@ func (v server) remedy(node, kind string) (commands []string, found bool, err er
 	return commands, found, nil
 }
 
-// applyRemedy runs the commands that gonode doctor prints for a kind of problem, and waits until the problem is gone.
+// withFirstOption returns the commands that aren't comments, and the steps of the first option.
+func withFirstOption(lines []string) (commands []string) {
+	options := 0
+	for _, line := range lines {
+		step, isStep := strings.CutPrefix(line, "#   ")
+		switch {
+		case isStep && options == 1:
+			commands = append(commands, step)
+		case isStep:
+		case strings.HasPrefix(line, "#"):
+			options++
+		default:
+			commands = append(commands, line)
+		}
+	}
+	return commands
+}
+
+// applyRemedy runs the commands that gonode doctor prints for a kind of problem, with its first option, and waits until the problem
+// is gone.
 func (v server) applyRemedy(t *testing.T, node, kind string) {
 	t.Helper()
 	var commands []string
@@ -49,7 +68,7 @@ func (v server) applyRemedy(t *testing.T, node, kind string) {
 		return found
 	})
 	require.NotEmpty(t, commands)
-	for _, line := range commands {
+	for _, line := range withFirstOption(commands) {
 		t.Logf("$ %s", line)
 		if kind == "split" && strings.HasPrefix(line, "rabbitmqctl ") {
 			v.runOrRestart(t, line)

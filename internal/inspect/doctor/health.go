@@ -31,6 +31,8 @@ func (d *Doctor) surveyCluster(ctx context.Context, from *node.Node, targets []s
 	running.Wait()
 	for _, s := range surveys {
 		found, _, _ := s.Cluster()
+		all.Conflicts = append(all.Conflicts, found.Conflicts...)
+		all.Unequal = append(all.Unequal, found.Unequal...)
 		for _, n := range found.Nodes {
 			if _, known := via[n.Name]; !known {
 				via[n.Name] = s

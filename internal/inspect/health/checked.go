@@ -26,6 +26,7 @@ const (
 	QueryAlarms       Query = "alarms"
 	QueryCertificates Query = "certificates"
 	QueryQueues       Query = "queues"
+	QueryGlobal       Query = "global" // only runs on nodes that are connected to another Erlang node
 )
 
 // ScanQueries returns the queries whose results are in a Scan.
@@ -60,6 +61,12 @@ func (n *Node) Record(o Outcome, queries ...Query) {
 		all[q] = o
 	}
 	n.Outcomes = all
+}
+
+// Forget removes the outcome of a query that no longer applies to the node. Copies of n are unaffected.
+func (n *Node) Forget(q Query) {
+	n.Outcomes = maps.Clone(n.Outcomes)
+	delete(n.Outcomes, q)
 }
 
 // outcome returns the worst outcome of the queries. If the node's pulse query has failed, all other queries count as

@@ -58,9 +58,12 @@ func (v *view) gapProblem(gap Gap) Problem {
 		Note:  "partly connected",
 		Why: "They were disconnected and haven't reconnected, or a firewall or different cookies prevent them from connecting. " +
 			"Each of them sees only part of the cluster.",
-		Fix: "Find the cause, and then reconnect them.",
-		Run: slices.Concat(command("gonode doctor %s %s", a, b),
-			command(`gonode call %s net_kernel connect_node "['%s']"`, a, b)),
+		Fix: "Find the cause, and then reconnect them. If both sides have registered a global name, that kills one of its two " +
+			"processes, and a database that repairs splits by itself discards the changes of one side.",
+		Run: slices.Concat(
+			command("gonode doctor %s %s", a, b),
+			option("To reconnect them", risky(`gonode call %s net_kernel connect_node "['%s']"`, a, b)),
+		),
 	}
 }
 

@@ -331,7 +331,7 @@ func TestNamesOfProblemKindsDoNotChange(t *testing.T) {
 	require.ElementsMatch(t, strings.Fields(`split stranger separate majority masters silent alarm report missing memory atoms processes
 		ports files stopped mailbox queue service link gap overload tables versions clock net_ticktime
 		prevent_overlapping_partitions certificate discovery no_strategy disk growth restarts waiting errors crashes unchecked
-		min_members`), Kinds())
+		min_members global`), Kinds())
 }
 
 func TestUsageRisingTowardLimitIsReported(t *testing.T) {

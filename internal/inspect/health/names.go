@@ -1,7 +1,6 @@
 package health
 
 import (
-	"fmt"
 	"net/netip"
 	"regexp"
 	"strings"
@@ -98,19 +97,4 @@ func enumerate(names []string) string {
 	}
 	last := len(names) - 1
 	return strings.Join(names[:last], ", ") + " and " + names[last]
-}
-
-// isPlain reports whether a name is safe in a shell without quoting.
-var isPlain = regexp.MustCompile(`^\w[\w.@:-]*$`).MatchString
-
-// command formats a shell command for users to copy. It returns nil if a name contains special characters.
-func command(format string, names ...string) []string {
-	arguments := make([]any, len(names))
-	for i, name := range names {
-		if !isPlain(name) {
-			return nil
-		}
-		arguments[i] = name
-	}
-	return []string{fmt.Sprintf(format, arguments...)}
 }

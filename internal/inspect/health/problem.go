@@ -26,6 +26,7 @@ const (
 	KindSeparate    = "separate"    // connected nodes have separate Mnesia databases with a table of the same name
 	KindMajority    = "majority"    // RabbitMQ or a Ra cluster has lost its majority
 	KindMasters     = "masters"     // a node still has Mnesia master nodes set
+	KindGlobal      = "global"      // connected nodes disagree about a name that is registered with global
 	KindSilent      = "silent"      // a node isn't responding
 	KindAlarm       = "alarm"       // RabbitMQ blocks publishers
 	KindReport      = "report"      // an alarm that Erlang or an application has set
@@ -75,7 +76,7 @@ type rule struct {
 // rules returns all rules, in the order in which their problems are listed. Each rule is in a file named after it.
 func rules() []rule {
 	return []rule{
-		silentRule, missingRule, limitsRule, filesRule, memoryRule, growthRule, databasesRule, majorityRule,
+		silentRule, missingRule, limitsRule, filesRule, memoryRule, growthRule, databasesRule, majorityRule, globalRule,
 		alarmsRule, applicationsRule, mailboxesRule, waitingRule, restartsRule, errorsRule, queuesRule, servicesRule,
 		connectionsRule, loadRule, versionsRule, settingsRule, clocksRule, certificatesRule, discoveryRule, uncheckedRule,
 	}
@@ -109,7 +110,7 @@ type Problem struct {
 	Why   string   `json:"why"`
 	Stack []string `json:"stack,omitempty"` // the stack of the process that causes the problem
 	Fix   string   `json:"fix"`
-	Run   []string `json:"run,omitempty"` // commands for users to copy
+	Run   []string `json:"run,omitempty"` // shell commands for users to copy; those that can lose data are comments
 
 	Sides [][]string `json:"sides,omitempty"` // the nodes on each side of a split, the smallest side first
 	Each  []Problem  `json:"each,omitempty"`  // the individual problems, if this one combines those of several nodes

@@ -42,7 +42,7 @@ func queues(v *view, n *Node) []Problem {
 			p.Text = "Queue " + name + " on " + v.short[n.Name] + " has " + count(q.Ready) + " messages and no consumer"
 			p.Note = count(q.Ready) + " in a queue"
 			p.Why = "The messages are filling up the disk. When disk space runs low, RabbitMQ blocks all publishers."
-			p.Fix = "Start the program that should consume them. If there is none, delete the queue, or limit its length."
+			p.Fix = "Start the program that should consume them. If its messages aren't needed, delete the queue, or limit its length."
 		case q.Unacknowledged >= LongQueue:
 			p.Text = "Queue " + name + " on " + v.short[n.Name] + " has " + count(q.Unacknowledged) + " unacknowledged messages"
 			p.Note = count(q.Unacknowledged) + " unacknowledged"

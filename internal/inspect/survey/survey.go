@@ -76,8 +76,11 @@ type Survey struct {
 	gaps       health.GapTracker
 	history    health.History
 	journal    health.Journal
-	lastRead   time.Time // when a client last read the results
-	lastPulse  time.Time // when the latest pulse ended
+	conflicts  health.ConflictTracker
+	rows       health.RowTracker
+	compared   [comparisonCount]bool // in a single run, whether each comparison has finished
+	lastRead   time.Time             // when a client last read the results
+	lastPulse  time.Time             // when the latest pulse ended
 }
 
 // member is one incarnation of a node. Copies of a member share its slices and maps, so replace those instead of modifying
@@ -90,6 +93,7 @@ type member struct {
 	silentSince time.Time
 	needsRelay  bool // our latest attempt to connect to it has failed; see Survey.route
 	jobs        [jobCount]jobState
+	globalJob   jobState // see Survey.compareNames
 
 	rescan      bool      // an application has stopped since the last scan
 	masters     []gen.PID // the application masters
@@ -121,11 +125,15 @@ func (s *Survey) Examine(ctx context.Context) {
 	s.Run(ctx)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	late := health.Outcome{State: health.Partial, Reason: "the time limit was reached"}
 	for _, n := range s.nodes {
 		for i, j := range jobs() {
 			if n.jobs[i].needed && n.isErlang() {
-				n.Record(health.Outcome{State: health.Partial, Reason: "the time limit was reached"}, j.queries...)
+				n.Record(late, j.queries...)
 			}
+		}
+		if !s.compared[namesIndex] && s.hasErlangPeer(n) {
+			n.Record(late, health.QueryGlobal)
 		}
 	}
 }
@@ -144,6 +152,9 @@ func (s *Survey) Run(ctx context.Context) {
 		})
 	}
 	s.running.Go(func() { s.keepPulsing(ctx) }) // exits when ctx is done
+	for i := range comparisonCount {
+		s.running.Go(func() { s.keepComparing(ctx, i) }) // exits when ctx is done
+	}
 	for evaluated := time.Now(); ctx.Err() == nil; {
 		hasResults := pause(ctx, firstInterval, s.updated)
 		isSettled := s.dispatchAll(ctx)
@@ -225,7 +236,7 @@ func (s *Survey) Members(ctx context.Context) []string {
 func (s *Survey) dispatchAll(ctx context.Context) (isSettled bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	isSettled = !s.lastPulse.IsZero()
+	isSettled = !s.lastPulse.IsZero() && !slices.Contains(s.compared[:], false)
 	for _, n := range s.nodes {
 		s.dispatch(ctx, n)
 		if n.canBeAssessed() && n.needsMoreResults() {
@@ -304,6 +315,8 @@ func (s *Survey) Cluster() (health.Cluster, []health.Change, time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := health.Cluster{Gone: s.membership.Gone(now), Crashes: s.membership.Crashes(now), Gaps: s.gaps.Gaps(), NoInspect: s.cfg.NoInspect}
+	c.Conflicts = s.conflicts.Lasting(s.observationTime())
+	c.Unequal = s.rows.Lasting(s.observationTime())
 	for _, name := range slices.Sorted(maps.Keys(s.nodes)) {
 		n := s.nodes[name].Node
 		n.Temporary = s.membership.IsTemporary(name)

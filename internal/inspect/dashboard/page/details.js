@@ -31,7 +31,7 @@ function explain(p, repeat) {
     element("h3", {}, "Why"), element("p", {}, p.why),
     p.stack && element("ol", { class: "stack" }, ...p.stack.map(line => element("li", {}, element("code", {}, line)))),
     element("h3", {}, "What to do"), element("p", {}, p.fix),
-    ...(p.run ?? []).map(line => element("code", { class: "run" }, line)),
+    ...(p.run ?? []).map(line => element("code", { class: line.startsWith("#") ? "run soft" : "run" }, line)),
     p.gone && element("button", { type: "button", "data-dismiss": p.nodes[0] }, "Dismiss: this node is no longer needed"),
   ].filter(Boolean)
 }
