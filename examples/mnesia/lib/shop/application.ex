@@ -6,7 +6,7 @@ defmodule Shop.Application do
   @spec start(Application.start_type(), term()) :: {:ok, pid()}
   def start(_type, _args) do
     # The basename is the part of your Go nodes' names before the @.
-    events = {Gonode.Events, basename: "gonode"}
+    events = {Gonode.Events, basename: "gonode", connected: true}
     {:ok, root} = Supervisor.start_link([events], strategy: :one_for_one, name: Shop.Supervisor)
 
     cond do
