@@ -126,7 +126,7 @@ func TestPresenceEntryIsRestoredAfterItsProcessExits(t *testing.T) {
 
 	require.NoError(t, onB.PubSub("MyApp.PubSub").Subscribe(t.Context(), "room").Err())
 	require.NoError(t, app.PubSub("MyApp.PubSub").Wait(waiting(t)))
-	require.ErrorIs(t, presence.List(t.Context(), "room", nil), ErrNoNodes)
+	require.ErrorIs(t, presence.List(t.Context(), "room", new(any)), ErrNoNodes)
 	require.Empty(t, a.Stats().Outgoing, "no call has failed")
 	fake := &fakePresence{node: b}
 	fake.restart(t)
