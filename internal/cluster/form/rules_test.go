@@ -41,6 +41,7 @@ import (
 //	blind NUMBER NODE...           set the nodes that one Go node can't connect to
 //	disconnect NODE NODE           close the connection between two nodes
 //	leave NODE                     close all connections of a node, as global:disconnect/0 does
+//	goon NODE                      let an application go on after await_cluster has timed out
 //	gone, listed NODE...           remove nodes from the Go nodes' member list, or add them again
 //	exclude, include NODE...       change the list of exclusions
 //	restart                        restart the Go nodes, which lose their state
@@ -183,6 +184,9 @@ func (w *world) run(command string, args []string) (string, error) {
 			return text, err
 		}
 		return text, nil
+	case "goon":
+		w.rules[0].SetStage(args[0], StageWentOn)
+		return "", nil
 	case "link":
 		for _, name := range args[1:] {
 			w.link(w.nodes[args[0]], w.nodes[name])
