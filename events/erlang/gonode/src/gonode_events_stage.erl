@@ -50,7 +50,11 @@ handle_info({'DOWN', _Ref, process, Caller, normal}, Callers) ->
 handle_info({'DOWN', _Ref, process, Caller, _Crash}, Callers) ->
     {noreply, maps:remove(Caller, Callers)};
 handle_info({starting, Caller, Name} = Check, Callers) ->
-    IsRunning = lists:keymember(Name, 1, application:which_applications(infinity)),
+    IsRunning = try
+                    lists:keymember(Name, 1, application:which_applications(infinity))
+                catch
+                    exit:_NodeIsStopping -> false
+                end,
     case is_process_alive(Caller) of
         false -> {noreply, maps:remove(Caller, Callers)}; % the start has failed
         true when IsRunning -> {noreply, go_on(maps:take(Caller, Callers))};
