@@ -20,7 +20,7 @@
 //   - [OK] unwraps {ok, Value} and {error, Reason}. [FieldErrors] reads a changeset from the resulting [Error].
 //   - [Tuple], [List], [Map], [Keyword] and [Decimal] build arguments.
 //   - [DisallowUnknownFields] makes decoding strict, and [Raw] postpones it. [WithErlangSyntax] is for Erlang callers.
-//   - [CheckMarshal] and [CheckUnmarshal] report types that may fail to convert or lose data.
+//   - [CheckMarshal] and [CheckUnmarshal] report types that may fail to convert or lose data. [UseFields] vouches for one.
 //   - [Format] and [FormatElixir] print terms, [Equal] compares them, and [Plain] prepares them for encoding/json.
 //
 // # Low-level API

@@ -12,8 +12,10 @@ import (
 )
 
 var (
-	jsonNumberType = reflect.TypeFor[json.Number]()
-	rawJSONType    = reflect.TypeFor[json.RawMessage]()
+	jsonMarshalerType   = reflect.TypeFor[json.Marshaler]()
+	jsonUnmarshalerType = reflect.TypeFor[json.Unmarshaler]()
+	jsonNumberType      = reflect.TypeFor[json.Number]()
+	rawJSONType         = reflect.TypeFor[json.RawMessage]()
 )
 
 // successors maps a method to the newer one that encoding/json calls instead, if a type has it.
@@ -85,17 +87,16 @@ func encodeRawJSON(e *Encoder, dst []byte, v reflect.Value, depth int) ([]byte, 
 	if !json.Valid(text) {
 		return appendBinary(dst, text)
 	}
-	value, err := parseJSON(text)
-	if err != nil {
-		return dst, &ValueError{What: "json.RawMessage", Err: err}
-	}
-	return e.append(dst, value, depth)
+	return appendJSON(e, dst, text, depth)
 }
 
-// parseJSON decodes JSON without rounding its numbers.
-func parseJSON(text []byte) (value any, err error) {
+// appendJSON appends the term that corresponds to JSON text, without rounding its numbers.
+func appendJSON(e *Encoder, dst, text []byte, depth int) ([]byte, error) {
+	var value any
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
-	err = d.Decode(&value)
-	return value, err
+	if err := d.Decode(&value); err != nil {
+		return dst, &ValueError{What: "invalid JSON", Err: err}
+	}
+	return e.append(dst, value, depth)
 }

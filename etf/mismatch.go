@@ -11,9 +11,7 @@ import (
 
 // WithErlangSyntax returns a target for [Unmarshal], [Convert] and remote calls that stores the term in the value that v
 // points to. Its errors show terms in Erlang's syntax instead of Elixir's.
-func WithErlangSyntax(v any) any { return &erlangTarget{v} }
-
-type erlangTarget struct{ value any }
+func WithErlangSyntax(v any) any { return &modeTarget{v, func(r *Reader) { r.erlangSyntax = true }} }
 
 // mismatch returns the error for a term that doesn't fit t. The term starts at the given offset.
 func (r *Reader) mismatch(at int, t reflect.Type) error { return r.misfit(r.reread(at), t) }

@@ -2,6 +2,12 @@ package etf
 
 import "reflect"
 
+// A modeTarget changes how a term is stored in another target.
+type modeTarget struct {
+	value   any
+	setMode func(*Reader)
+}
+
 // CheckTarget returns the error that [Unmarshal] would return because v is not a non-nil pointer. It accepts a pointer that
 // is wrapped by a function such as [OK]. Use it to reject a mistake before you send a request that has side effects.
 func CheckTarget(v any) error {
@@ -11,13 +17,7 @@ func CheckTarget(v any) error {
 			return nil
 		}
 		return CheckTarget(target.value)
-	case *strictTarget:
-		return CheckTarget(target.value)
-	case *spellingTarget:
-		return CheckTarget(target.value)
-	case *jsonTarget:
-		return CheckTarget(target.value)
-	case *erlangTarget:
+	case *modeTarget:
 		return CheckTarget(target.value)
 	}
 	if target := reflect.ValueOf(v); target.Kind() != reflect.Pointer || target.IsNil() {

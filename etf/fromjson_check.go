@@ -1,0 +1,152 @@
+package etf
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Without an UnmarshalJSON method, nothing guarantees that a type can read what it writes. This file compares the JSON that was
+// received with the JSON that the result writes. It only parses the parts whose bytes differ.
+
+// compareJSON compares the JSON that a value of type t has received with the JSON that it writes, which is nil if it omits the
+// value. If they differ, the result has the path of the difference.
+func compareJSON(received, written jsontext.Value, t reflect.Type) *ValueError {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	kind := received.Kind()
+	switch {
+	case bytes.Equal(received, written), readsJSON(t): // a type that reads itself may normalize its input
+		return nil
+	case kind == 'n', string(received) == `""`: // the type may write a default instead
+		return nil
+	case isEmptyJSON(received) && isEmptyJSON(written): // as with omitempty
+		return nil
+	case kind == '{' && (written.Kind() == '{' || written == nil):
+		return compareObjects(parseObject(received), parseObject(written), t)
+	case written != nil && hasOwnJSON(t) && isOtherKind(received, written): // as when Elixir sends the number of an enum
+		return nil
+	case kind == '[':
+		return compareLists(received, written, elemOf(t))
+	case kind == written.Kind() && isSameScalar(received, written, t):
+		return nil
+	}
+	return new(ValueError)
+}
+
+func compareLists(received, written jsontext.Value, elem reflect.Type) *ValueError {
+	var a, b []jsontext.Value
+	if json.Unmarshal(received, &a) != nil || json.Unmarshal(written, &b) != nil || len(a) != len(b) {
+		return new(ValueError)
+	}
+	for i := range a {
+		if e := compareJSON(a[i], b[i], elem); e != nil {
+			return e.in(index(i))
+		}
+	}
+	return nil
+}
+
+// compareObjects is like compareJSON for objects. If each field of a struct has its key, the other keys don't count. They may be
+// computed from the current time, or come from a newer version of the program.
+func compareObjects(received, written map[string]jsontext.Value, t reflect.Type) *ValueError {
+	fields := jsonFieldsOf(t)
+	lacksKey := func(f jsonField) bool { return f.needsKey && lookUp(received, f.name) == nil }
+	isComplete := t.Kind() == reflect.Struct && !slices.ContainsFunc(fields, lacksKey)
+	for _, key := range slices.Sorted(maps.Keys(received)) {
+		value, typ := written[key], elemOf(t)
+		if i := slices.IndexFunc(fields, func(f jsonField) bool { return isSameName(f.name, key) }); i >= 0 {
+			value, typ = lookUp(written, key), fields[i].typ
+		} else if isComplete {
+			continue
+		}
+		if e := compareJSON(received[key], value, typ); e != nil {
+			return e.in(key)
+		}
+	}
+	return nil
+}
+
+// isSameScalar reports whether two strings are equal, or two numbers, after they are rounded if t is a float.
+func isSameScalar(a, b jsontext.Value, t reflect.Type) bool {
+	if a.Kind() == '"' {
+		x, _ := jsontext.AppendUnquote(nil, a)
+		y, _ := jsontext.AppendUnquote(nil, b)
+		return bytes.Equal(x, y)
+	}
+	if t.Kind() != reflect.Float32 && t.Kind() != reflect.Float64 {
+		return !differs(string(a), string(b))
+	}
+	x, _ := strconv.ParseFloat(string(a), t.Bits())
+	y, _ := strconv.ParseFloat(string(b), t.Bits())
+	return x == y
+}
+
+func isEmptyJSON(text jsontext.Value) bool {
+	return slices.Contains([]string{"", "null", "false", "0", `""`, "[]", "{}"}, string(text))
+}
+
+// parseObject returns the members of a JSON object, and nil for any other text.
+func parseObject(text jsontext.Value) (object map[string]jsontext.Value) {
+	_ = json.Unmarshal(text, &object)
+	return object
+}
+
+// elemOf returns the element type of a pointer, slice, array or map, and the type any for other types.
+func elemOf(t reflect.Type) reflect.Type {
+	if !hasElem(t) {
+		return reflect.TypeFor[any]()
+	}
+	return t.Elem()
+}
+
+// lookUp returns the value of the key that unmarshalJSON would match with name, or nil.
+func lookUp(object map[string]jsontext.Value, name string) jsontext.Value {
+	if value, ok := object[name]; ok {
+		return value
+	}
+	for key, value := range object {
+		if isSameName(key, name) {
+			return value
+		}
+	}
+	return nil
+}
+
+var withoutDelimiters = strings.NewReplacer("_", "", "-", "")
+
+func isSameName(a, b string) bool {
+	return strings.EqualFold(withoutDelimiters.Replace(a), withoutDelimiters.Replace(b))
+}
+
+// A jsonField is a field whose data a MarshalJSON method may write.
+type jsonField struct {
+	name     string
+	typ      reflect.Type // any if encoding/json doesn't set the field
+	needsKey bool         // if its key is missing, the method may have written it under another one
+}
+
+// jsonFieldsOf returns the fields of t if it is a struct, including the promoted ones.
+func jsonFieldsOf(t reflect.Type) (fields []jsonField) {
+	if t.Kind() != reflect.Struct {
+		return nil
+	}
+	for _, f := range reflect.VisibleFields(t) {
+		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
+		switch {
+		case f.Name == "_", isLock(t.Field(f.Index[0]).Type), f.Anonymous && name == "" && structOf(f.Type) != nil:
+		case name == "-", !f.IsExported():
+			fields = append(fields, jsonField{f.Name, reflect.TypeFor[any](), name != "-" && !isOmitted(f) && hasOwnJSON(t)})
+		default:
+			fields = append(fields, jsonField{cmp.Or(name, f.Name), f.Type, !strings.Contains(options, "omit")})
+		}
+	}
+	return fields
+}
