@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"reflect"
+	"slices"
 	"time"
 
 	"ergo.services/ergo/gen"
@@ -192,11 +193,8 @@ func (r *Reader) hasFields() bool {
 
 // isScalar reports whether an Elixir struct stands for a single value.
 func isScalar(module gen.Atom) bool {
-	switch module {
-	case moduleDate, moduleTime, moduleNaiveDateTime, moduleDateTime, moduleDecimal, moduleDuration, moduleURI:
-		return true
-	}
-	return false
+	scalars := []gen.Atom{moduleDate, moduleTime, moduleNaiveDateTime, moduleDateTime, moduleDecimal, moduleDuration, moduleURI}
+	return slices.Contains(scalars, module)
 }
 
 // module reports whether the next term is a map, and returns its module if it is an Elixir struct. It consumes no input.

@@ -2,6 +2,7 @@ package etf
 
 import (
 	"bytes"
+	"fmt"
 	"math"
 	"math/big"
 	"regexp"
@@ -25,20 +26,17 @@ import (
 // Other Go values are printed as [Marshal] encodes them. If that fails, the text contains #Error<...>.
 func Format(term any) string { return FormatLimit(term, math.MaxInt) }
 
-// FormatLimit is like [Format], but truncates the text to about max bytes and appends "...". Use it for logging.
-func FormatLimit(term any, max int) string {
-	if max < 0 {
-		max = 0
-	}
-	p := printer{max: max}
+// FormatLimit is like [Format], but truncates the text to about limit bytes and appends "...". Use it for logging.
+func FormatLimit(term any, limit int) string {
+	p := printer{max: max(limit, 0)}
 	p.term(term, maxDepth)
-	if p.full() && len(p.buf) > max {
-		for max > 0 && !utf8.RuneStart(p.buf[max]) {
-			max--
-		}
-		return string(p.buf[:max]) + "..."
+	if !p.full() {
+		return string(p.buf)
 	}
-	return string(p.buf)
+	for p.max > 0 && !utf8.RuneStart(p.buf[p.max]) {
+		p.max--
+	}
+	return string(p.buf[:p.max]) + "..."
 }
 
 // String returns the term in Erlang syntax; see [Format].
@@ -113,17 +111,11 @@ func (p *printer) other(term any, depth int) {
 	switch v := term.(type) {
 	case gen.PID:
 		num, serial := splitID(v)
-		p.text("<", string(v.Node), ".")
-		p.number(uint64(num))
-		p.text(".")
-		p.number(uint64(serial))
-		p.text(">")
+		p.buf = fmt.Appendf(p.buf, "<%s.%d.%d>", string(v.Node), num, serial)
 	case gen.Ref:
 		p.ref(v)
 	case Port:
-		p.text("#Port<", string(v.Node), ".")
-		p.number(v.ID)
-		p.text(">")
+		p.buf = fmt.Appendf(p.buf, "#Port<%s.%d>", string(v.Node), v.ID)
 	case Fun:
 		p.text("#Fun<", string(v.Module), ".", strconv.FormatInt(v.OldIndex, 10), ".", strconv.FormatInt(v.OldUniq, 10), ">")
 	case Export:
@@ -145,14 +137,16 @@ func (p *printer) other(term any, depth int) {
 }
 
 func (p *printer) elements(elems []any, depth int) {
-	for i, v := range elems {
+	p.each(len(elems), func(i int) { p.term(elems[i], depth-1) })
+}
+
+// each prints n elements with commas between them, stopping once the output is full.
+func (p *printer) each(n int, element func(i int)) {
+	for i := 0; i < n && !p.full(); i++ {
 		if i > 0 {
 			p.text(",")
 		}
-		p.term(v, depth-1)
-		if p.full() {
-			return
-		}
+		element(i)
 	}
 }
 
@@ -175,17 +169,11 @@ func (p *printer) list(l List, depth int) {
 
 func (p *printer) mapTerm(m Map, depth int) {
 	p.text("#{")
-	for i := range m {
-		if i > 0 {
-			p.text(",")
-		}
+	p.each(len(m), func(i int) {
 		p.term(m[i].Key, depth-1)
 		p.text(" => ")
 		p.term(m[i].Value, depth-1)
-		if p.full() {
-			return
-		}
-	}
+	})
 	p.text("}")
 }
 
@@ -195,17 +183,11 @@ func (p *printer) record(r Record, depth int) {
 	p.text(":")
 	p.atom(r.Name)
 	p.text("{")
-	for i := range r.Fields {
-		if i > 0 {
-			p.text(",")
-		}
+	p.each(len(r.Fields), func(i int) {
 		p.atom(r.Fields[i].Name)
 		p.text(" = ")
 		p.term(r.Fields[i].Value, depth-1)
-		if p.full() {
-			return
-		}
-	}
+	})
 	p.text("}")
 }
 
@@ -289,9 +271,6 @@ func formatFloat(f float64) string {
 // printable returns the characters of l if Erlang would print l as a string. By default, that requires all of them to be
 // printable Latin-1 characters.
 func printable(l List) ([]rune, bool) {
-	if len(l) == 0 {
-		return nil, false
-	}
 	var s []rune
 	for _, v := range l {
 		c, ok := intOf(v)
@@ -300,7 +279,7 @@ func printable(l List) ([]rune, bool) {
 		}
 		s = append(s, rune(c))
 	}
-	return s, true
+	return s, len(s) > 0
 }
 
 func isPrintable(c int64) bool {
@@ -346,15 +325,7 @@ func (p *printer) binary(b []byte) {
 }
 
 func (p *printer) bytes(b []byte) {
-	for i, c := range b {
-		if i > 0 {
-			p.text(",")
-		}
-		p.number(uint64(c))
-		if p.full() {
-			return
-		}
-	}
+	p.each(len(b), func(i int) { p.number(uint64(b[i])) })
 }
 
 func (p *printer) bits(b BitString) {

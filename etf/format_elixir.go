@@ -16,15 +16,12 @@ import (
 )
 
 // FormatElixir returns term on one line, as IEx would print it, with map keys sorted. Go values are printed as other
-// nodes would receive them. Text longer than about max bytes is truncated and ends in "...".
-func FormatElixir(term any, max int) string {
-	if max < 0 {
-		max = 0
-	}
-	p := elixirPrinter{max: max}
+// nodes would receive them. Text longer than about limit bytes is truncated and ends in "...".
+func FormatElixir(term any, limit int) string {
+	p := elixirPrinter{max: max(limit, 0)}
 	p.term(term, maxElixirDepth)
 	if p.full() {
-		return strings.ToValidUTF8(p.String()[:max], "") + "..."
+		return strings.ToValidUTF8(p.String()[:p.max], "") + "..."
 	}
 	return p.String()
 }
