@@ -60,6 +60,6 @@ func TestEveryWorkloadRunsWithEveryPeer(t *testing.T) {
 		if strings.Contains(way.peer, "also") {
 			continue
 		}
-		require.Regexp(t, `\| `+way.name+` \|( [\d.]+ k \([\d.]+ to [\d.]+\), [\d.]+ us \|){4}\n`, out.String())
+		require.Regexp(t, `\| `+regexp.QuoteMeta(way.name)+` \|( [\d.]+ k \([\d.]+ to [\d.]+\), [\d.]+ us \|){4}\n`, out.String())
 	}
 }

@@ -16,6 +16,8 @@ func pubSubTable(o options) *table {
 		{function: module + "broadcast_event_50_maps", n: 3000, name: "broadcast an event with 50 maps", unit: "k/s"},
 		{function: module + "broadcasts_in_1_map", n: 40_000, name: "receive 1 map", unit: "k/s"},
 		{function: module + "broadcasts_in_50_maps", n: 8000, name: "receive 50 maps", unit: "k/s"},
+		{function: module + "delay_of_1", n: 3000, name: "delay of 1 subscriber", unit: "us"},
+		{function: module + "delay_of_64", n: 1000, name: "delay of the last of 64 subscribers", unit: "us"},
 	})
 }
 

@@ -71,7 +71,7 @@ func (w workload) qualified() string {
 // runsWith reports whether a peer has what the workload needs.
 func (w workload) runsWith(peer string) bool {
 	switch implementation(peer) {
-	case "loop": // it supports neither calls nor trace tokens
+	case "loop": // it supports neither trace tokens nor other calls than those of raiseWorkloads
 		return !strings.HasPrefix(w.function, "call") && w.function != "round_trip_traced"
 	case "grpcbatch":
 		return w.function != "upload_chunks" && w.function != "upload_maps" // it only uploads users that are already in memory
@@ -83,38 +83,45 @@ func (w workload) runsWith(peer string) bool {
 
 // ways lists the transports that raiseWorkloads compare: the peer, and its label in the printed table.
 var ways = []struct{ peer, name string }{
-	{"client:go", "Elixir client"},
-	{"client2:go", "Elixir client, two servers"},
-	{"client:gotls", "Elixir client with TLS"},
-	{"service:go", "Go node, a service"},
-	{"service:godelay", "Go node, a service with `delay_send`"},
-	{"inline:go", "Go node, a service with `Inline`"},
-	{"service:gotls", "Go node, a service with TLS"},
-	{"go", "Go node, an exported function"},
-	{"client:also", "other version, Elixir client"},
-	{"client2:also", "other version, Elixir client, two servers"},
-	{"client:alsotls", "other version, Elixir client with TLS"},
-	{"service:also", "other version, a service"},
-	{"service:alsotls", "other version, a service with TLS"},
-	{"inline:also", "other version, a service with `Inline`"},
-	{"also", "other version, an exported function"},
-	{"service:beam", "Erlang node"},
-	{"service:beamdelay", "Erlang node with `delay_send`"},
-	{"service:beamtls", "Erlang node with TLS"},
-	{"service:tunedtls", "Erlang node with TLS and a larger `buffer`"},
-	{"service:c", "C node"},
-	{"service:cdelay", "C node with `delay_send`"},
-	{"service:java", "Jinterface"},
-	{"service:javadelay", "Jinterface with `delay_send`"},
-	{"port", "Go program as a port"},
-	{"httpc:go", "HTTP and JSON, `httpc`"},
-	{"minimal:go", "HTTP and JSON, minimal client"},
-	{"grpc", "gRPC, Go to Go"},
+	{"client:go", "Elixir client → Go service"},
+	{"client2:go", "Elixir client with two servers → Go service"},
+	{"client:gotls", "Elixir client with TLS → Go service"},
+	{"service:go", "`GenServer.call` → Go service"},
+	{"service:godelay", "`GenServer.call` with `delay_send` → Go service"},
+	{"inline:go", "`GenServer.call` → Go service with `Inline`"},
+	{"service:gotls", "`GenServer.call` with TLS → Go service"},
+	{"go", "`:erpc.call` → exported Go function"},
+	{"client:also", "Elixir client → other version"},
+	{"client2:also", "Elixir client with two servers → other version"},
+	{"client:alsotls", "Elixir client with TLS → other version"},
+	{"service:also", "`GenServer.call` → other version"},
+	{"service:alsotls", "`GenServer.call` with TLS → other version"},
+	{"inline:also", "`GenServer.call` → other version with `Inline`"},
+	{"also", "`:erpc.call` → other version"},
+	{"client:loop", "Elixir client → bare Go loop"},
+	{"service:loop", "`GenServer.call` → bare Go loop"},
+	{"service:beam", "`GenServer.call` → `gen_server`"},
+	{"service:beamdelay", "`GenServer.call` with `delay_send` → `gen_server`"},
+	{"service:beamtls", "`GenServer.call` with TLS → `gen_server`"},
+	{"service:tunedtls", "`GenServer.call` with TLS and a larger `buffer` → `gen_server`"},
+	{"service:c", "`GenServer.call` → C node"},
+	{"service:cdelay", "`GenServer.call` with `delay_send` → C node"},
+	{"service:java", "`GenServer.call` → Jinterface"},
+	{"service:javadelay", "`GenServer.call` with `delay_send` → Jinterface"},
+	{"port", "`GenServer.call` → Go program as a port"},
+	{"httpc:go", "`httpc` with JSON → Go HTTP server"},
+	{"minimal:go", "Minimal HTTP client with JSON → Go HTTP server"},
+	{"grpc", "Go gRPC client → Go gRPC server"},
 }
 
 // comparisons lists the services whose throughput in raiseWorkloads is printed as a multiple of another node's. In each
 // comparison, either both nodes use delay_send or neither does.
 var comparisons = []struct{ row, way, base string }{
+	{"1 caller, 1 map", "client:go", "service:beam"},
+	{"1 caller, 1 map", "client:go", "client:loop"},
+	{"1 caller, 1 map", "service:go", "service:beam"},
+	{"1 caller, 1 map", "service:go", "service:loop"},
+	{"64 callers, 1 map", "client2:go", "client:go"},
 	{"64 callers, 1 map", "client:go", "service:beam"},
 	{"64 callers, 1 map", "client:go", "service:c"},
 	{"64 callers, 1 map", "client2:go", "service:beam"},
@@ -187,13 +194,14 @@ func newTables(o options) []*table {
 		calls.byPeer = true
 		for _, way := range ways {
 			node := implementation(way.peer[strings.Index(way.peer, ":")+1:])
-			available := !slices.Contains([]string{"c", "java", "also", "gotls", "beamtls", "tunedtls", "alsotls"}, node) || o.compares(node)
-			if available && (o.ways == nil || o.ways.MatchString(way.name)) {
+			available := !slices.Contains([]string{"loop", "c", "java", "also", "gotls", "beamtls", "tunedtls", "alsotls"}, node) || o.compares(node)
+			if available && (o.ways == nil || o.ways.MatchString(way.name) || o.ways.MatchString(way.peer)) {
 				calls.peers = append(calls.peers, way.peer)
 			}
 		}
 		tables = append(tables, calls)
 	}
+	tables = append(tables, outgoingTable(o))
 	items := []string{"go", "list:go", "grpc", "grpcbatch"}
 	if o.also != "" {
 		items = append(items, "also")

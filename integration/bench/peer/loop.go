@@ -43,7 +43,7 @@ func listenLoop(ctx context.Context, cfg node.Config) (stop func(), err error) {
 	flags := dist.Hidden &^ (dist.FlagDistHdrAtomCache | dist.FlagFragments)
 	acceptor := handshake.Acceptor{
 		Cookie: cfg.Cookie,
-		Self:   dist.Hello{Name: gen.Atom(cfg.Name), Flags: flags, Creation: 4},
+		Self:   dist.Hello{Name: gen.Atom(cfg.Name), Flags: flags, Creation: loopCreation},
 	}
 	go func() { // ends when ln is closed
 		for {
@@ -52,7 +52,7 @@ func listenLoop(ctx context.Context, cfg node.Config) (stop func(), err error) {
 				return
 			}
 			if _, err := acceptor.Handshake(ctx, nc); err == nil {
-				(&loop{}).serve(nc)
+				(&loop{self: encodePID(cfg.Name)}).serve(nc)
 			}
 			nc.Close()
 		}
@@ -60,10 +60,14 @@ func listenLoop(ctx context.Context, cfg node.Config) (stop func(), err error) {
 	return func() { r.Close(); ln.Close() }, nil
 }
 
-// loop emulates the processes bench_echo, bench_sink and bench_source, working directly on a connection's bytes.
+const loopCreation = 4
+
+// loop emulates the processes bench_echo, bench_sink, bench_source and bench_raise, and the service of the Elixir client. It
+// works directly on a connection's bytes.
 type loop struct {
-	n   int // messages to bench_sink
-	out []byte
+	self []byte // the encoded pid of all these processes
+	n    int    // messages to bench_sink
+	out  []byte
 }
 
 var errTerm = errors.New("unexpected term")
@@ -109,7 +113,9 @@ const (
 	tagSmallInt   = 97
 	tagInt        = 98
 	tagSmallTuple = 104
+	tagFloat      = 70
 	tagPID        = 88
+	tagRef        = 90
 	tagAtom       = 118
 	tagSmallAtom  = 119
 )
@@ -117,11 +123,14 @@ const (
 // regSend is the beginning of {6, From, Cookie, Name}, the control message for sending to a registered name.
 var regSend = []byte{112, 131, tagSmallTuple, 4, tagSmallInt, 6}
 
-// frame handles one frame. It ignores control messages other than regSend.
+// frame handles one frame. It ignores control messages other than regSend and spawnRequest.
 func (p *loop) frame(nc net.Conn, b []byte) error {
 	if len(b) == 0 {
 		p.out = append(p.out, 0, 0, 0, 0) // a tick
 		return nil
+	}
+	if b, ok := bytes.CutPrefix(b, spawnRequest); ok {
+		return p.spawn(b)
 	}
 	b, ok := bytes.CutPrefix(b, regSend)
 	if !ok {
@@ -141,6 +150,8 @@ func (p *loop) frame(nc net.Conn, b []byte) error {
 		return err
 	case bytes.HasSuffix(name, []byte("bench_source")):
 		return p.source(nc, b)
+	case bytes.HasSuffix(name, []byte("bench_raise")):
+		return p.call(b)
 	}
 	if !bytes.HasSuffix(b, []byte("count")) {
 		p.n++
@@ -179,14 +190,21 @@ func (p *loop) source(nc net.Conn, b []byte) error {
 	return nil
 }
 
-// send queues a message: the control message {2, Cookie, To}, and the encoded term.
-func (p *loop) send(to, term []byte) {
-	control := [...]byte{112, 131, tagSmallTuple, 3, tagSmallInt, 2, tagSmallAtom, 0}
-	p.out = binary.BigEndian.AppendUint32(p.out, uint32(len(control)+len(to)+1+len(term)))
-	p.out = append(p.out, control[:]...)
-	p.out = append(p.out, to...)
-	p.out = append(p.out, 131)
-	p.out = append(p.out, term...)
+// send queues a message: the control message {2, Cookie, To}, and the parts of the encoded term.
+func (p *loop) send(to []byte, term ...[]byte) {
+	parts := make([][]byte, 0, 8)
+	parts = append(parts, []byte{112, 131, tagSmallTuple, 3, tagSmallInt, 2, tagSmallAtom, 0}, to, []byte{131})
+	p.queue(append(parts, term...)...)
+}
+
+// queue queues a frame that consists of parts.
+func (p *loop) queue(parts ...[]byte) {
+	header := len(p.out)
+	p.out = append(p.out, 0, 0, 0, 0)
+	for _, part := range parts {
+		p.out = append(p.out, part...)
+	}
+	binary.BigEndian.PutUint32(p.out[header:], uint32(len(p.out)-header-4))
 }
 
 // cutPID splits b into its leading pid and the rest.

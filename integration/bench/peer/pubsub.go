@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ergo.services/ergo/gen"
 
+	"gonode/etf"
 	"gonode/node"
 	"gonode/phoenix"
 )
@@ -33,6 +35,7 @@ func exportPubSub(n *node.Node) error {
 		n.Export(module, "greet", p.greet),
 		n.Export(module, "is_greeted", p.isGreeted),
 		n.Export(module, "consume", p.consume),
+		n.Export(module, "time_delays", p.timeDelays),
 		n.Export(module, "broadcast", p.broadcast))
 }
 
@@ -45,6 +48,25 @@ func (p *pubSub) subscribe(name string) error {
 	p.users = p.app.PubSub(name).Subscribe(context.Background(), "users")
 	p.greetings = p.app.PubSub(name).Subscribe(context.Background(), "greetings")
 	return p.users.Err()
+}
+
+func (p *pubSub) timeDelays(name string, driver gen.PID, subscribers int64) {
+	ctx := context.Background()
+	var received atomic.Int64
+	for range subscribers {
+		clock := p.app.PubSub(name).Subscribe(ctx, "clock")
+		go func() { // exits when the node stops
+			for m := range clock.All() {
+				var sent int64
+				if err := m.Decode(&sent); err != nil {
+					panic(err)
+				}
+				if received.Add(1)%subscribers == 0 {
+					_ = p.node.Send(ctx, driver, etf.Tuple{gen.Atom("delay"), time.Now().UnixNano() - sent})
+				}
+			}
+		}()
+	}
 }
 
 func (p *pubSub) greet(ctx context.Context, name string, receiver gen.Atom) error {
