@@ -89,7 +89,10 @@ func TestSlowFunctionIsKeptOutOfReceiveLoop(t *testing.T) {
 		}
 		armed := func() bool {
 			synctest.Wait()
-			return p.receiver.watchdog.armed.Load()
+			w := &p.receiver.watchdog
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			return w.armed
 		}
 
 		require.False(t, armed())
@@ -297,6 +300,17 @@ func TestConnWorksWhileInlineFunctionBlocks(t *testing.T) {
 					require.Equal(t, gen.Atom("released"), receive().(etf.Tuple)[0])
 				}
 			}
+
+			// Without inline functions, the watchdog's timer stops, and only the timer of the raw calls wakes that thread.
+			<-time.After(30 * inlineLimit)
+			for range 50 {
+				send("ping")
+				receive()
+			}
+			send("compute_in_goroutine")
+			receive()
+			send("release")
+			require.Equal(t, gen.Atom("released"), receive().(etf.Tuple)[0])
 		})
 	}
 }
@@ -376,6 +390,17 @@ func serveInline(t *testing.T, address string) {
 		switch request := s.Message; request {
 		case gen.Atom("quick"):
 			c.Inline(new(Backoff), func() { reply(request) })
+		case gen.Atom("ping"):
+			reply(request)
+		case gen.Atom("compute_in_goroutine"):
+			released.Store(false)
+			last, finished = request, make(chan struct{})
+			go func() { // exits at the next "release"
+				defer close(finished)
+				reply(request)
+				runtime.Gosched() // lets the receive loop write the reply
+				functions[gen.Atom("compute")]()
+			}()
 		case gen.Atom("release"):
 			released.Store(true)
 			switch last {

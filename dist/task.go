@@ -150,11 +150,11 @@ func (c *Conn) runInline(r *reader, t task) (ownsLoop bool) {
 // Setting a timer for each task would cost as much as starting a goroutine, because both wake a thread. So the timer keeps
 // running as long as tasks arrive, and stops only after an idle interval.
 type watchdog struct {
-	takeOver func()      // runs the receive loop; set before the first call of begin
-	armed    atomic.Bool // the timer is running; written under mu, and read by the socket
+	takeOver func() // runs the receive loop; set before the first call of begin
 
 	mu      sync.Mutex
 	timer   *time.Timer
+	armed   bool      // the timer is running
 	last    uint64    // ID of the latest task
 	checked uint64    // value of last at the previous check
 	running *Backoff  // the Backoff of the task that is pausing the loop, or nil
@@ -168,14 +168,14 @@ func (w *watchdog) begin(b *Backoff) (id uint64) {
 	w.last++
 	w.running = b
 	w.began = time.Now()
-	wasArmed := w.armed.Swap(true)
 	switch {
-	case wasArmed:
+	case w.armed:
 	case w.timer == nil:
 		w.timer = time.AfterFunc(inlineLimit, w.fire)
 	default:
 		w.timer.Reset(inlineLimit)
 	}
+	w.armed = true
 	return w.last
 }
 
@@ -217,10 +217,10 @@ func (w *watchdog) check() (ownsLoop bool) {
 	switch {
 	case next <= 0:
 		w.resume()
-		w.armed.Store(false)
+		w.armed = false
 		return true
 	case idle:
-		w.armed.Store(false)
+		w.armed = false
 	default:
 		w.timer.Reset(next)
 	}
