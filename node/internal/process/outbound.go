@@ -123,6 +123,7 @@ func (t *Table) newCall(c *peers.Conn, to dist.Signal) (o *Outbound, message *di
 	o.monitor.Kind = dist.KindMonitor
 	o.monitor.Ref = o.ref
 	o.monitor.Message = nil
+	o.monitor.Deferred = true // it shares a write with the request
 	return o, message
 }
 
@@ -152,7 +153,7 @@ func (o *Outbound) start(ctx context.Context, signals ...*dist.Signal) error {
 		if err := o.conn.Send(ctx, sig); err != nil {
 			wasRegistered := o.conn.Ours.Take(o.ref) != nil
 			if wasRegistered && i > 0 { // the first signal created a monitor, so remove it
-				o.demonitor()
+				o.demonitor(atOnce)
 			}
 			return err
 		}
@@ -181,16 +182,23 @@ func (o *Outbound) cancel(err error) {
 		return
 	}
 	if o.conn.Ours.Take(o.ref) != nil {
-		o.demonitor()
+		o.demonitor(atOnce)
 		o.finish(Result{err: err})
 	}
 }
 
+// The arguments of Outbound.demonitor.
+const (
+	atOnce   = false // the signal cancels the call
+	deferred = true  // the call has ended, so the signal can share a write with the next call
+)
+
 // demonitor removes the monitor on the process.
-func (o *Outbound) demonitor() {
+func (o *Outbound) demonitor(isDeferred bool) {
 	o.monitor.Lock()
 	signal := o.monitor.Signal
 	o.monitor.Unlock()
+	signal.Deferred = isDeferred
 	if signal.Kind != dist.KindInvalid {
 		o.table.sendDemonitor(o.conn, signal)
 	}
@@ -205,7 +213,7 @@ func (t *Table) handleReply(c *peers.Conn, ref gen.Ref, message any, token *dist
 		return
 	}
 	o.trace.received(token)
-	o.demonitor()
+	o.demonitor(deferred)
 	o.finish(Result{conn: c, reply: message})
 }
 
