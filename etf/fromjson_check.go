@@ -95,7 +95,7 @@ func isEmptyJSON(text jsontext.Value) bool {
 
 // parseObject returns the members of a JSON object, and nil for any other text.
 func parseObject(text jsontext.Value) (object map[string]jsontext.Value) {
-	_ = json.Unmarshal(text, &object)
+	_ = json.Unmarshal(text, &object, jsontext.AllowDuplicateNames(true)) // looking for duplicates is slow
 	return object
 }
 
