@@ -5,8 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"ergo.services/ergo/gen"
-
+	"gonode/etf"
 	"gonode/internal/util/wire"
 )
 
@@ -29,7 +28,7 @@ func setNibble(flags []byte, i int, nibble uint8) { flags[i/2] |= nibble << (i %
 // headerRef is a reference to a cached atom in a distribution header.
 type headerRef struct {
 	slot uint16
-	atom gen.Atom
+	atom etf.Atom
 }
 
 // atomList collects the atoms for the header of one message, at most one per cache slot.
@@ -49,11 +48,11 @@ func (l *atomList) reset() {
 var slotSeed = maphash.MakeSeed()
 
 // atomSlot returns the cache slot for an atom. Any hash function works, because the header tells the peer each atom's slot.
-func atomSlot(a gen.Atom) uint16 { return uint16(maphash.String(slotSeed, string(a)) % atomSlots) }
+func atomSlot(a etf.Atom) uint16 { return uint16(maphash.String(slotSeed, string(a)) % atomSlots) }
 
 // AtomRef implements etf.AtomTable. If several atoms of a message share a slot, the first one gets it and the others
 // are written as text, like the empty atom, which is not longer than a reference.
-func (l *atomList) AtomRef(a gen.Atom) (uint8, bool) {
+func (l *atomList) AtomRef(a etf.Atom) (uint8, bool) {
 	if a == "" {
 		return 0, false
 	}
@@ -69,13 +68,13 @@ func (l *atomList) AtomRef(a gen.Atom) (uint8, bool) {
 	return uint8(len(l.refs)) - 1, true
 }
 
-func validAtom(a gen.Atom) bool {
+func validAtom(a etf.Atom) bool {
 	return utf8.ValidString(string(a)) && utf8.RuneCountInString(string(a)) <= maxAtomChars
 }
 
 // atomsOut mirrors the peer's cache of the atoms we sent. For the two to stay in sync, headers must be written in the
 // order in which they were encoded.
-type atomsOut [atomSlots]gen.Atom
+type atomsOut [atomSlots]etf.Atom
 
 // appendRefs appends the atom references of a distribution header: their number, the flags and the references. An atom
 // that the peer has not cached is written as text and added to the cache.
@@ -113,14 +112,14 @@ func (c *atomsOut) appendRefs(dst []byte, refs []headerRef) []byte {
 		}
 		dst = append(dst, uint8(len(r.atom)))
 		dst = append(dst, r.atom...)
-		c[r.slot] = gen.Atom(strings.Clone(string(r.atom)))
+		c[r.slot] = etf.Atom(strings.Clone(string(r.atom)))
 	}
 	return dst
 }
 
 // atomsIn caches the atoms that the peer sent: at most 2048 atoms of up to 1020 bytes each.
 type atomsIn struct {
-	slots [atomSlots]any     // gen.Atom values, stored as interfaces to avoid an allocation per use; nil if unset
+	slots [atomSlots]any     // etf.Atom values, stored as interfaces to avoid an allocation per use; nil if unset
 	table [maxHeaderRefs]any // the atoms of the last header
 }
 
@@ -166,8 +165,8 @@ func (c *atomsIn) readNew(r *wire.Reader, slot int, long bool) {
 	case !utf8.Valid(text):
 		r.Fail("atom is not valid UTF-8")
 	default:
-		if old, ok := c.slots[slot].(gen.Atom); !ok || string(old) != string(text) {
-			c.slots[slot] = gen.Atom(text)
+		if old, ok := c.slots[slot].(etf.Atom); !ok || string(old) != string(text) {
+			c.slots[slot] = etf.Atom(text)
 		}
 	}
 }

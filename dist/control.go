@@ -6,8 +6,6 @@ import (
 	"math"
 	"slices"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/etf"
 )
 
@@ -196,9 +194,9 @@ func (e *encoder) tuple(op byte) {
 	e.arity = len(e.buf) - 3
 }
 
-func (e *encoder) pid(p gen.PID)   { e.element(e.terms.AppendPID(e.buf, p)) }
-func (e *encoder) atom(a gen.Atom) { e.element(e.terms.AppendAtom(e.buf, a)) }
-func (e *encoder) ref(r gen.Ref)   { e.element(e.terms.AppendRef(e.buf, r)) }
+func (e *encoder) pid(p etf.PID)   { e.element(e.terms.AppendPID(e.buf, p)) }
+func (e *encoder) atom(a etf.Atom) { e.element(e.terms.AppendAtom(e.buf, a)) }
+func (e *encoder) ref(r etf.Ref)   { e.element(e.terms.AppendRef(e.buf, r)) }
 func (e *encoder) term(v any)      { e.element(e.terms.AppendTerm(e.buf, v)) }
 
 func (e *encoder) element(buf []byte, err error) {
@@ -215,9 +213,9 @@ type tupleReader struct {
 	left int // number of unread elements; negative if the tuple is too short
 }
 
-func (r *tupleReader) pid() gen.PID   { r.left--; return r.PID() }
-func (r *tupleReader) atom() gen.Atom { r.left--; return r.Atom() }
-func (r *tupleReader) ref() gen.Ref   { r.left--; return r.Ref() }
+func (r *tupleReader) pid() etf.PID   { r.left--; return r.PID() }
+func (r *tupleReader) atom() etf.Atom { r.left--; return r.Atom() }
+func (r *tupleReader) ref() etf.Ref   { r.left--; return r.Ref() }
 func (r *tupleReader) uint() uint64   { r.left--; return r.Uint() }
 func (r *tupleReader) term() any      { r.left--; return r.Term() }
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"ergo.services/ergo/gen"
+	"gonode/etf"
 )
 
 var (
@@ -32,16 +32,16 @@ var (
 
 // Reasons for closing a connection, as reported in nodedown messages (see net_kernel:monitor_nodes/2).
 const (
-	ReasonConnectionClosed gen.Atom = "connection_closed"
-	ReasonDisconnect       gen.Atom = "disconnect"
-	ReasonTickTimeout      gen.Atom = "net_tick_timeout"
-	ReasonTickFailed       gen.Atom = "send_net_tick_failed"
+	ReasonConnectionClosed etf.Atom = "connection_closed"
+	ReasonDisconnect       etf.Atom = "disconnect"
+	ReasonTickTimeout      etf.Atom = "net_tick_timeout"
+	ReasonTickFailed       etf.Atom = "send_net_tick_failed"
 )
 
 // ConnError describes why a connection was closed. Serve and Err return it, and the errors from later sends wrap it.
 type ConnError struct {
-	Peer   gen.Atom // the node at the other end
-	Reason gen.Atom // Erlang's nodedown_reason
+	Peer   etf.Atom // the node at the other end
+	Reason etf.Atom // Erlang's nodedown_reason
 	Err    error    // the cause
 }
 
@@ -53,7 +53,7 @@ func (e *ConnError) Unwrap() error { return e.Err }
 
 // Reason returns Erlang's nodedown_reason for an error from Serve, Err, Send or Post. This is the Reason of the
 // *ConnError that err wraps, or connection_closed if there is none. If err is nil, Reason returns "".
-func Reason(err error) gen.Atom {
+func Reason(err error) etf.Atom {
 	if err == nil {
 		return ""
 	}

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/etf"
 	"gonode/internal/util/wire"
 )
@@ -31,7 +29,7 @@ var (
 // inbox decodes frames to signals. Only the receive loop uses it.
 type inbox struct {
 	flags Flags
-	peer  gen.Atom // the node that link and monitor signals must come from
+	peer  etf.Atom // the node that link and monitor signals must come from
 	atoms atomsIn
 	terms etf.Decoder
 	raw   func(*Signal) bool // see Config.Raw; may be nil

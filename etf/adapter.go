@@ -6,8 +6,6 @@ import (
 	"reflect"
 	"slices"
 	"time"
-
-	"ergo.services/ergo/gen"
 )
 
 // An adapter converts a third-party struct such as pgtype.Date or timestamppb.Timestamp, whose fields would be meaningless
@@ -192,13 +190,13 @@ func (r *Reader) hasFields() bool {
 }
 
 // isScalar reports whether an Elixir struct stands for a single value.
-func isScalar(module gen.Atom) bool {
-	scalars := []gen.Atom{moduleDate, moduleTime, moduleNaiveDateTime, moduleDateTime, moduleDecimal, moduleDuration, moduleURI}
+func isScalar(module Atom) bool {
+	scalars := []Atom{moduleDate, moduleTime, moduleNaiveDateTime, moduleDateTime, moduleDecimal, moduleDuration, moduleURI}
 	return slices.Contains(scalars, module)
 }
 
 // module reports whether the next term is a map, and returns its module if it is an Elixir struct. It consumes no input.
-func (r *Reader) module() (module gen.Atom, isMap bool) {
+func (r *Reader) module() (module Atom, isMap bool) {
 	if tag, _, _ := r.in.Peek2(); tag != tagMap {
 		return "", false
 	}

@@ -7,8 +7,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-
-	"ergo.services/ergo/gen"
 )
 
 // Decimal is a decimal number in text form, such as "2.50" or "-1E+3". It is encoded as an Elixir Decimal, with
@@ -97,7 +95,7 @@ func (d elixirDecimal) unsignedText() (string, bool) {
 			return "", false
 		}
 		return scientific(digits, d.Exp), true
-	case gen.Atom:
+	case Atom:
 		switch coef {
 		case "inf":
 			return "Infinity", true
@@ -184,7 +182,7 @@ type decimalParts struct {
 	isNegative bool
 	digits     string
 	exp        int
-	special    gen.Atom // inf or NaN; empty for finite numbers
+	special    Atom // inf or NaN; empty for finite numbers
 }
 
 // parseDecimal parses a decimal number in linear time.

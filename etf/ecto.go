@@ -5,11 +5,9 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-
-	"ergo.services/ergo/gen"
 )
 
-const moduleChangeset gen.Atom = "Elixir.Ecto.Changeset"
+const moduleChangeset Atom = "Elixir.Ecto.Changeset"
 
 // StepError represents the {:error, step, value, changes} result of a failed Ecto.Multi. It wraps an *Error whose
 // Reason is the value, so errors.Is and [FieldErrors] work as they do for {:error, value}.
@@ -105,7 +103,7 @@ func errorMessage(term any) string {
 	}
 	options, _ := pair[1].(List)
 	return placeholder.ReplaceAllStringFunc(displayText(pair[0]), func(match string) string {
-		key := gen.Atom(strings.Trim(match, "%{}"))
+		key := Atom(strings.Trim(match, "%{}"))
 		for _, o := range options {
 			if option, _ := o.(Tuple); len(option) == 2 && option[0] == any(key) {
 				return displayText(option[1])

@@ -10,8 +10,6 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
-
-	"ergo.services/ergo/gen"
 )
 
 // Format returns term in Erlang syntax on one line, like io:format("~0tp"). [ParseText] can parse the result, except
@@ -72,7 +70,7 @@ func (p *printer) term(term any, depth int) {
 		return
 	}
 	switch v := term.(type) {
-	case gen.Atom:
+	case Atom:
 		p.atom(v)
 	case int64:
 		p.buf = strconv.AppendInt(p.buf, v, 10)
@@ -109,10 +107,10 @@ func (p *printer) term(term any, depth int) {
 
 func (p *printer) other(term any, depth int) {
 	switch v := term.(type) {
-	case gen.PID:
+	case PID:
 		num, serial := splitID(v)
 		p.buf = fmt.Appendf(p.buf, "<%s.%d.%d>", string(v.Node), num, serial)
-	case gen.Ref:
+	case Ref:
 		p.ref(v)
 	case Port:
 		p.buf = fmt.Appendf(p.buf, "#Port<%s.%d>", string(v.Node), v.ID)
@@ -191,7 +189,7 @@ func (p *printer) record(r Record, depth int) {
 	p.text("}")
 }
 
-func (p *printer) ref(r gen.Ref) {
+func (p *printer) ref(r Ref) {
 	p.text("#Ref<", string(r.Node))
 	words := []uint64{r.ID[0], r.ID[1], r.ID[2]}
 	if n := int(r.ID[2] >> 32); n > 0 { // see refToWire
@@ -207,7 +205,7 @@ func (p *printer) ref(r gen.Ref) {
 	p.text(">")
 }
 
-func (p *printer) atom(a gen.Atom) {
+func (p *printer) atom(a Atom) {
 	if bareAtom.MatchString(string(a)) && !isReserved(string(a)) {
 		p.text(string(a))
 		return

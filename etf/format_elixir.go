@@ -11,8 +11,6 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
-
-	"ergo.services/ergo/gen"
 )
 
 // FormatElixir returns term on one line, as IEx would print it, with map keys sorted. Go values are printed as other
@@ -59,7 +57,7 @@ func (p *elixirPrinter) term(term any, depth int) {
 	switch v := term.(type) {
 	case interface{ ElixirSyntax() string }: // such as a variable in a pattern
 		p.text(v.ElixirSyntax())
-	case gen.Atom:
+	case Atom:
 		p.atom(v)
 	case int64:
 		p.text(strconv.FormatInt(v, 10))
@@ -77,9 +75,9 @@ func (p *elixirPrinter) term(term any, depth int) {
 		p.text("]")
 	case Map:
 		p.mapTerm(v, depth)
-	case gen.PID:
+	case PID:
 		p.text("#PID", Format(v))
-	case gen.Ref:
+	case Ref:
 		p.text("#Reference", strings.TrimPrefix(Format(v), "#Ref"))
 	case *big.Int, BitString, Port, Fun, Export, Record:
 		p.text(FormatLimit(v, p.max))
@@ -115,7 +113,7 @@ var bareElixirAtom = regexp.MustCompile(`^[\pL_][\pL\pN_@]*[?!]?$`)
 // elixirModule matches the names of modules.
 var elixirModule = regexp.MustCompile(`^[A-Z]\w*(?:\.[A-Z]\w*)*$`)
 
-func (p *elixirPrinter) atom(a gen.Atom) {
+func (p *elixirPrinter) atom(a Atom) {
 	module, isModule := strings.CutPrefix(string(a), "Elixir.")
 	switch {
 	case a == "nil" || a == "true" || a == "false":
@@ -130,7 +128,7 @@ func (p *elixirPrinter) atom(a gen.Atom) {
 }
 
 // pairKey prints the key of a pair such as a: 1.
-func (p *elixirPrinter) pairKey(a gen.Atom) {
+func (p *elixirPrinter) pairKey(a Atom) {
 	if bareElixirAtom.MatchString(string(a)) {
 		p.text(string(a), ": ")
 	} else {
@@ -150,7 +148,7 @@ func (p *elixirPrinter) list(l List, depth int) {
 	p.text("[")
 	p.each(len(l), func(i int) {
 		pair := l[i].(Tuple)
-		p.pairKey(pair[0].(gen.Atom))
+		p.pairKey(pair[0].(Atom))
 		p.term(pair[1], depth-1)
 	})
 	p.text("]")
@@ -166,7 +164,7 @@ func isKeywordList(l List) bool {
 
 // isKeywordKey reports whether Elixir prints a pair with this key as key: value.
 func isKeywordKey(key any) bool {
-	a, ok := key.(gen.Atom)
+	a, ok := key.(Atom)
 	return ok && !strings.HasPrefix(string(a), "Elixir.")
 }
 
@@ -200,7 +198,7 @@ func (p *elixirPrinter) mapTerm(m Map, depth int) {
 	p.text("{")
 	p.each(len(pairs), func(i int) {
 		if allAtoms {
-			p.pairKey(pairs[i].Key.(gen.Atom))
+			p.pairKey(pairs[i].Key.(Atom))
 		} else {
 			p.text(pairs[i].text, " => ")
 		}

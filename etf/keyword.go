@@ -3,8 +3,6 @@ package etf
 import (
 	"errors"
 	"fmt"
-
-	"ergo.services/ergo/gen"
 )
 
 // Keyword returns a keyword list, the usual way to pass options to an Elixir function. The arguments alternate
@@ -24,11 +22,11 @@ func Keyword(keysAndValues ...any) List {
 	for i := 0; i < len(keysAndValues); i += 2 {
 		switch key := keysAndValues[i].(type) {
 		case string:
-			list = append(list, Tuple{gen.Atom(key), keysAndValues[i+1]})
-		case gen.Atom:
+			list = append(list, Tuple{Atom(key), keysAndValues[i+1]})
+		case Atom:
 			list = append(list, Tuple{key, keysAndValues[i+1]})
 		default:
-			return append(list, invalidKeyword(fmt.Sprintf("a key must be a string or a gen.Atom, not %T", key)))
+			return append(list, invalidKeyword(fmt.Sprintf("a key must be a string or a Atom, not %T", key)))
 		}
 	}
 	return list

@@ -5,8 +5,6 @@ import (
 	"math/big"
 	"reflect"
 	"strings"
-
-	"ergo.services/ergo/gen"
 )
 
 // WithErlangSyntax returns a target for [Unmarshal], [Convert] and remote calls that stores the term in the value that v
@@ -44,7 +42,7 @@ func (r *Reader) describe(term any) string {
 // literal formats a Decimal, a date or a time as an Elixir literal, even if the date or time is invalid. It returns "" for
 // other maps.
 func literal(m Map) string {
-	number := func(key gen.Atom) int64 {
+	number := func(key Atom) int64 {
 		n, _ := m.atomKey(key).(int64)
 		return n
 	}
@@ -118,7 +116,7 @@ func takesOnlyBytes(t reflect.Type) bool {
 
 // tupleRemedy is like remedy for a tuple that isn't empty.
 func tupleRemedy(tuple Tuple, t reflect.Type) string {
-	tag, isRecord := tuple[0].(gen.Atom)
+	tag, isRecord := tuple[0].(Atom)
 	switch {
 	case t.Kind() == reflect.String && t != atomType, planOf(t).receive == asText:
 		return "; send text"
@@ -155,5 +153,5 @@ func expected(t reflect.Type) string {
 }
 
 func isNull(term any) bool {
-	return term == any(gen.Atom("nil")) || term == any(gen.Atom("undefined")) || term == any(gen.Atom("null"))
+	return term == any(Atom("nil")) || term == any(Atom("undefined")) || term == any(Atom("null"))
 }

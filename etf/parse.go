@@ -9,8 +9,6 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
-
-	"ergo.services/ergo/gen"
 )
 
 // SyntaxError reports that text is not a valid term.
@@ -259,7 +257,7 @@ func (p *parser) mapTerm() any {
 	return m
 }
 
-func (p *parser) atom() gen.Atom {
+func (p *parser) atom() Atom {
 	word := p.token
 	c, _ := utf8.DecodeRuneInString(word)
 	switch {
@@ -279,7 +277,7 @@ func (p *parser) atom() gen.Atom {
 	if utf8.RuneCountInString(word) > maxAtomChars {
 		p.fail("an atom has at most %d characters", maxAtomChars)
 	}
-	return gen.Atom(strings.Clone(word)) // clone, so that the atom doesn't keep the whole input alive
+	return Atom(strings.Clone(word)) // clone, so that the atom doesn't keep the whole input alive
 }
 
 // startsVariable reports whether c is an underscore or an uppercase letter of Latin-1.

@@ -5,8 +5,6 @@ import (
 	"math/big"
 	"reflect"
 	"time"
-
-	"ergo.services/ergo/gen"
 )
 
 // Ecto and pgtype represent three PostgreSQL types differently: interval, range and time. The pgtype types can be
@@ -14,8 +12,8 @@ import (
 // tag option selects that.
 
 const (
-	moduleInterval gen.Atom = "Elixir.Postgrex.Interval"
-	moduleRange    gen.Atom = "Elixir.Postgrex.Range"
+	moduleInterval Atom = "Elixir.Postgrex.Interval"
+	moduleRange    Atom = "Elixir.Postgrex.Range"
 )
 
 type (
@@ -48,8 +46,8 @@ const (
 	boundUnbounded = 'U'
 	boundEmpty     = 'E'
 
-	atomUnbound    gen.Atom = "unbound"
-	atomEmptyRange gen.Atom = "empty"
+	atomUnbound    Atom = "unbound"
+	atomEmptyRange Atom = "empty"
 )
 
 func isInterval(t reflect.Type) bool { return isColumnLike[pgInterval](t) }
@@ -91,14 +89,14 @@ func isRange(t reflect.Type) bool {
 
 // acceptEcto extends decode to also accept the structs that Ecto uses for t's PostgreSQL type, if there are any.
 func acceptEcto(t reflect.Type, decode decodeFunc) decodeFunc {
-	var structs map[gen.Atom]decodeFunc
+	var structs map[Atom]decodeFunc
 	switch {
 	case isInterval(t):
-		structs = map[gen.Atom]decodeFunc{moduleInterval: decodeInterval, moduleDuration: decodeInterval}
+		structs = map[Atom]decodeFunc{moduleInterval: decodeInterval, moduleDuration: decodeInterval}
 	case isTimeOfDay(t):
-		structs = map[gen.Atom]decodeFunc{moduleTime: decodeTimeOfDay}
+		structs = map[Atom]decodeFunc{moduleTime: decodeTimeOfDay}
 	case isRange(t):
-		structs = map[gen.Atom]decodeFunc{moduleRange: decodeRange}
+		structs = map[Atom]decodeFunc{moduleRange: decodeRange}
 	default:
 		return decode
 	}

@@ -6,8 +6,6 @@ import (
 	"reflect"
 	"regexp"
 	"strings"
-
-	"ergo.services/ergo/gen"
 )
 
 // adaptURL converts a url.URL to text.
@@ -25,7 +23,7 @@ func urlText(v reflect.Value) (any, error) {
 
 // parsedURI has the parts of an Elixir URI, and of a result of uri_string:parse/1.
 type parsedURI struct {
-	Module                                  gen.Atom `etf:"__struct__"`
+	Module                                  Atom `etf:"__struct__"`
 	Scheme, Userinfo, Path, Query, Fragment string
 	Host                                    *string
 	Port                                    string `etf:",decimal"`

@@ -22,11 +22,11 @@ const maxSubscribers = 100_000
 type core struct {
 	effects
 	log   *slog.Logger
-	self  gen.Atom // the name of this node
+	self  etf.Atom // the name of this node
 	limit int
 
 	members     []NodeUp // the nodes that are up, according to the events so far
-	feeds       map[gen.Atom]*feed
+	feeds       map[etf.Atom]*feed
 	subscribers int   // total across all feeds
 	full        bool  // the warning about the limit has been logged
 	lastID      int64 // the latest ID given to a feed, group or batch
@@ -34,25 +34,25 @@ type core struct {
 
 // effects lists the side effects that a core can have. Its methods never call back into the core synchronously.
 type effects interface {
-	send(to gen.PID, message any)
+	send(to etf.PID, message any)
 	reply(*call)
-	monitor(gen.PID) error // on success, core.processDown is called when the monitor fires
-	demonitor(gen.PID)
-	lacks(node gen.Atom, features dist.Flags) bool
-	startRelay(node gen.Atom, feed int64) // an Erlang node responds through core.relayMessage
+	monitor(etf.PID) error // on success, core.processDown is called when the monitor fires
+	demonitor(etf.PID)
+	lacks(node etf.Atom, features dist.Flags) bool
+	startRelay(node etf.Atom, feed int64) // an Erlang node responds through core.relayMessage
 	after(d time.Duration, f func()) (cancel func())
 }
 
 // call is a request whose sender waits for a reply.
 type call struct {
-	from   gen.PID
-	ref    gen.Ref
+	from   etf.PID
+	ref    etf.Ref
 	result any
 	filter *options // set for a members request; core.complete uses it to compute the result
 }
 
-func newCore(self gen.Atom, e effects, log *slog.Logger) *core {
-	return &core{effects: e, log: log, self: self, limit: maxSubscribers, feeds: make(map[gen.Atom]*feed)}
+func newCore(self etf.Atom, e effects, log *slog.Logger) *core {
+	return &core{effects: e, log: log, self: self, limit: maxSubscribers, feeds: make(map[etf.Atom]*feed)}
 }
 
 func (c *core) newID() int64 {
@@ -79,8 +79,8 @@ func (c *core) publish(events ...nodeEvent) {
 }
 
 // member returns the NodeUp event of a node that is currently up.
-func (c *core) member(node gen.Atom) (NodeUp, bool) {
-	i := slices.IndexFunc(c.members, func(up NodeUp) bool { return gen.Atom(up.Node) == node })
+func (c *core) member(node etf.Atom) (NodeUp, bool) {
+	i := slices.IndexFunc(c.members, func(up NodeUp) bool { return etf.Atom(up.Node) == node })
 	if i < 0 {
 		return NodeUp{}, false
 	}
@@ -133,7 +133,7 @@ func (c *core) complete(call *call) *call {
 		names := etf.List{}
 		for _, up := range c.members {
 			if call.filter.wants(up) {
-				names = append(names, gen.Atom(up.Node))
+				names = append(names, etf.Atom(up.Node))
 			}
 		}
 		call.result = names
@@ -142,7 +142,7 @@ func (c *core) complete(call *call) *call {
 }
 
 // find returns the feed for pid's node and pid's subscription to it. Either may be nil.
-func (c *core) find(pid gen.PID) (*feed, *subscriber) {
+func (c *core) find(pid etf.PID) (*feed, *subscriber) {
 	if f := c.feeds[pid.Node]; f != nil {
 		return f, f.subscribers[pid]
 	}
@@ -150,7 +150,7 @@ func (c *core) find(pid gen.PID) (*feed, *subscriber) {
 }
 
 // subscribe adds a subscriber, or replaces its options. It returns false if there is no room.
-func (c *core) subscribe(pid gen.PID, o options) bool {
+func (c *core) subscribe(pid etf.PID, o options) bool {
 	if _, up := c.member(pid.Node); !up && c.lacksMonitors(pid.Node) {
 		return true // the subscription has already ended with its connection
 	}
@@ -167,7 +167,7 @@ func (c *core) subscribe(pid gen.PID, o options) bool {
 }
 
 // lacksMonitors reports whether a node can't tell the server that a subscriber has exited.
-func (c *core) lacksMonitors(node gen.Atom) bool {
+func (c *core) lacksMonitors(node etf.Atom) bool {
 	return c.lacks(node, dist.FlagDistMonitor|dist.FlagDistMonitorName)
 }
 
@@ -211,7 +211,7 @@ func (c *core) longestDisconnected() *feed {
 }
 
 // processDown is called when the monitor on a subscriber or a relay fires.
-func (c *core) processDown(pid gen.PID, reason error) {
+func (c *core) processDown(pid etf.PID, reason error) {
 	f, sub := c.find(pid)
 	switch {
 	case f == nil:

@@ -5,8 +5,6 @@ import (
 	"embed"
 	"time"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/dist"
 	"gonode/etf"
 	"gonode/internal/otp/evaluate"
@@ -27,26 +25,26 @@ const relayPatience = retention + 5*time.Minute
 
 // The tags of the messages between the server and a relay.
 const (
-	atomDeliver   gen.Atom = "deliver"   // {deliver, BatchID, Detached, Published, CatchUps}
-	atomStop      gen.Atom = "stop"      // stop
-	atomReady     gen.Atom = "ready"     // {ready, Relay, {FeedID, Run}}, when the relay starts and after each reconnect
-	atomDelivered gen.Atom = "delivered" // {delivered, Relay, BatchID}
-	atomExited    gen.Atom = "exited"    // {exited, Relay, Subscribers}, repeated after a reconnect
+	atomDeliver   etf.Atom = "deliver"   // {deliver, BatchID, Detached, Published, CatchUps}
+	atomStop      etf.Atom = "stop"      // stop
+	atomReady     etf.Atom = "ready"     // {ready, Relay, {FeedID, Run}}, when the relay starts and after each reconnect
+	atomDelivered etf.Atom = "delivered" // {delivered, Relay, BatchID}
+	atomExited    etf.Atom = "exited"    // {exited, Relay, Subscribers}, repeated after a reconnect
 )
 
 // castRelay calls send with a message that tells a node's rex process to start a relay for server. It uses the format of
 // rpc:cast/4 before OTP 23, which later releases still accept and non-Erlang nodes ignore.
-func castRelay(server gen.PID, feed int64, send func(message any) error) error {
+func castRelay(server etf.PID, feed int64, send func(message any) error) error {
 	cast := func(_ context.Context, module, function string, _ any, args ...any) error {
-		request := etf.Tuple{gen.Atom("cast"), gen.Atom(module), gen.Atom(function), etf.List(args), gen.Atom("user")}
-		return send(etf.Tuple{gen.Atom("$gen_cast"), request})
+		request := etf.Tuple{etf.Atom("cast"), etf.Atom(module), etf.Atom(function), etf.List(args), etf.Atom("user")}
+		return send(etf.Tuple{etf.Atom("$gen_cast"), request})
 	}
 	variables := map[string]any{"Server": server, "Feed": feed, "Patience": relayPatience.Milliseconds()}
 	relay := evaluate.Program{Files: programs, Name: "relay.erl"}
 	return relay.Run(context.Background(), cast, variables, nil)
 }
 
-func (f *feed) hasRelay() bool { return f.relay != gen.PID{} }
+func (f *feed) hasRelay() bool { return f.relay != etf.PID{} }
 
 // requestRelay asks the node to start a relay. As long as there is no relay, the feed sends to the subscribers directly.
 func (f *feed) requestRelay() {
@@ -106,7 +104,7 @@ func (c *core) relayMessage(message any) bool {
 		f.delivered()
 	}
 	for _, term := range report.exited {
-		pid, _ := term.(gen.PID)
+		pid, _ := term.(etf.PID)
 		if sub := f.subscribers[pid]; sub != nil {
 			f.remove(sub)
 		}
@@ -117,10 +115,10 @@ func (c *core) relayMessage(message any) bool {
 
 // relayReport is a message from a relay.
 type relayReport struct {
-	tag    gen.Atom
-	relay  gen.PID
+	tag    etf.Atom
+	relay  etf.PID
 	id     int64    // of the feed for atomReady, and of the batch for atomDelivered
-	run    gen.Ref  // for atomReady
+	run    etf.Ref  // for atomReady
 	exited etf.List // for atomExited
 }
 
@@ -129,13 +127,13 @@ func parseRelayReport(message any) (r relayReport, ok bool) {
 	if len(t) != 3 {
 		return r, false
 	}
-	r.tag, _ = t[0].(gen.Atom)
-	r.relay, _ = t[1].(gen.PID)
+	r.tag, _ = t[0].(etf.Atom)
+	r.relay, _ = t[1].(etf.PID)
 	r.id, _ = t[2].(int64)
 	r.exited, _ = t[2].(etf.List)
 	if ready, _ := t[2].(etf.Tuple); len(ready) == 2 {
 		r.id, _ = ready[0].(int64)
-		r.run, _ = ready[1].(gen.Ref)
+		r.run, _ = ready[1].(etf.Ref)
 	}
 	return r, r.tag == atomReady || r.tag == atomDelivered || r.tag == atomExited
 }
@@ -157,7 +155,7 @@ func (f *feed) awaits(r relayReport) bool {
 }
 
 // useRelay hands the subscribers over to a relay.
-func (f *feed) useRelay(relay gen.PID) {
+func (f *feed) useRelay(relay etf.PID) {
 	f.relay = relay
 	f.monitors = false
 	for _, sub := range f.subscribers {
@@ -175,7 +173,7 @@ func (f *feed) relayExited() {
 	if f.suspended {
 		return // feed.resume will monitor the relay again and notice the exit
 	}
-	f.relay = gen.PID{}
+	f.relay = etf.PID{}
 	f.requestRelay()
 	if f.batch != nil {
 		f.sendDirectly()
@@ -184,7 +182,7 @@ func (f *feed) relayExited() {
 
 // stopRelay stops a relay if its node is connected. Otherwise, the relay will announce itself after a reconnect, and is
 // stopped then.
-func (c *core) stopRelay(relay gen.PID) {
+func (c *core) stopRelay(relay etf.PID) {
 	if up, ok := c.member(relay.Node); ok && int64(up.Creation) == relay.Creation {
 		c.send(relay, atomStop)
 	}

@@ -3,38 +3,36 @@ package events
 import (
 	"fmt"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/etf"
 )
 
 // The atoms of requests and replies.
 const (
-	atomSubscribe   gen.Atom = "subscribe"
-	atomUnsubscribe gen.Atom = "unsubscribe"
-	atomMembers     gen.Atom = "members"
-	atomOK          gen.Atom = "ok"
-	atomError       gen.Atom = "error"
-	atomBadArg      gen.Atom = "badarg"
-	atomSystemLimit gen.Atom = "system_limit"
+	atomSubscribe   etf.Atom = "subscribe"
+	atomUnsubscribe etf.Atom = "unsubscribe"
+	atomMembers     etf.Atom = "members"
+	atomOK          etf.Atom = "ok"
+	atomError       etf.Atom = "error"
+	atomBadArg      etf.Atom = "badarg"
+	atomSystemLimit etf.Atom = "system_limit"
 )
 
 // The atoms of options.
 const (
-	atomInfo         gen.Atom = "info"
-	atomReplay       gen.Atom = "replay"
-	atomVisitors     gen.Atom = "visitors"
-	atomNodeType     gen.Atom = "node_type"
-	atomReason       gen.Atom = "nodedown_reason"
-	atomConnectionID gen.Atom = "connection_id"
-	atomVisible      gen.Atom = "visible"
-	atomHidden       gen.Atom = "hidden"
-	atomAll          gen.Atom = "all"
+	atomInfo         etf.Atom = "info"
+	atomReplay       etf.Atom = "replay"
+	atomVisitors     etf.Atom = "visitors"
+	atomNodeType     etf.Atom = "node_type"
+	atomReason       etf.Atom = "nodedown_reason"
+	atomConnectionID etf.Atom = "connection_id"
+	atomVisible      etf.Atom = "visible"
+	atomHidden       etf.Atom = "hidden"
+	atomAll          etf.Atom = "all"
 )
 
 type request struct {
-	action  gen.Atom // atomSubscribe, atomUnsubscribe or atomMembers
-	pid     gen.PID
+	action  etf.Atom // atomSubscribe, atomUnsubscribe or atomMembers
+	pid     etf.PID
 	options options
 }
 
@@ -42,7 +40,7 @@ type request struct {
 type options struct {
 	replay   bool
 	visitors bool
-	nodeType gen.Atom // empty if the option wasn't given
+	nodeType etf.Atom // empty if the option wasn't given
 
 	info         bool
 	reason       bool
@@ -68,11 +66,11 @@ func (r *request) parse(term any) bool {
 	if len(t) < 2 {
 		return false
 	}
-	r.action, _ = t[0].(gen.Atom)
+	r.action, _ = t[0].(etf.Atom)
 	if r.action == atomMembers {
 		return len(t) == 2 && r.options.parse(t[1])
 	}
-	pid, ok := t[1].(gen.PID)
+	pid, ok := t[1].(etf.PID)
 	if !ok {
 		return false
 	}
@@ -91,15 +89,15 @@ func (o *options) parse(term any) bool {
 	pairs, isMap := term.(etf.Map)
 	list, isList := term.(etf.List)
 	for _, item := range list {
-		pair := etf.Pair{Key: item, Value: gen.Atom("true")}
+		pair := etf.Pair{Key: item, Value: etf.Atom("true")}
 		if t, ok := item.(etf.Tuple); ok && len(t) == 2 {
 			pair = etf.Pair{Key: t[0], Value: t[1]}
 		}
 		pairs = append(pairs, pair)
 	}
 	for _, pair := range pairs {
-		key, _ := pair.Key.(gen.Atom)
-		value, _ := pair.Value.(gen.Atom)
+		key, _ := pair.Key.(etf.Atom)
+		value, _ := pair.Value.(etf.Atom)
 		if !o.set(key, value) {
 			return false
 		}
@@ -109,7 +107,7 @@ func (o *options) parse(term any) bool {
 }
 
 // set sets one option, and reports whether it is valid.
-func (o *options) set(key, value gen.Atom) bool {
+func (o *options) set(key, value etf.Atom) bool {
 	on := value == "true"
 	switch key {
 	case atomNodeType:

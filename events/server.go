@@ -90,7 +90,7 @@ func (s *server) Terminate(error) {
 }
 
 // HandleMessage implements act.ActorBehavior.
-func (s *server) HandleMessage(_ gen.PID, message any) error {
+func (s *server) HandleMessage(_ etf.PID, message any) error {
 	s.readEvents()
 	switch m := message.(type) {
 	case newEvents, gen.MessageExitPID:
@@ -108,7 +108,7 @@ func (s *server) HandleMessage(_ gen.PID, message any) error {
 
 // handleCast handles a request that has arrived as a cast or as a plain message.
 func (s *server) handleCast(message any) {
-	if t, _ := message.(etf.Tuple); len(t) == 2 && t[0] == gen.Atom("$gen_cast") {
+	if t, _ := message.(etf.Tuple); len(t) == 2 && t[0] == etf.Atom("$gen_cast") {
 		message = t[1]
 	}
 	r, err := parseRequest(message)
@@ -120,7 +120,7 @@ func (s *server) handleCast(message any) {
 }
 
 // HandleCall implements act.ActorBehavior.
-func (s *server) HandleCall(from gen.PID, ref gen.Ref, message any) (any, error) {
+func (s *server) HandleCall(from etf.PID, ref etf.Ref, message any) (any, error) {
 	s.readEvents()
 	switch message {
 	case atomSubscribe, atomUnsubscribe:
@@ -141,7 +141,7 @@ func (s *server) HandleCall(from gen.PID, ref gen.Ref, message any) (any, error)
 }
 
 // HandleInspect implements act.ActorBehavior.
-func (s *server) HandleInspect(gen.PID, ...string) map[string]string { return s.core.counts() }
+func (s *server) HandleInspect(etf.PID, ...string) map[string]string { return s.core.counts() }
 
 // readEvents passes new events to the core. The server calls it before handling each request, because the sender may be
 // reacting to an event that the core hasn't seen yet.
@@ -163,25 +163,25 @@ func (s *server) readEvents() {
 
 // The methods below implement the effects interface. They ignore send errors, because monitors and the hub report failures.
 
-func (s *server) send(to gen.PID, message any) { _ = s.SendPID(to, message) }
+func (s *server) send(to etf.PID, message any) { _ = s.SendPID(to, message) }
 
 func (s *server) reply(c *call) { _ = s.SendResponse(c.from, c.ref, c.result) }
 
-func (s *server) monitor(pid gen.PID) error {
+func (s *server) monitor(pid etf.PID) error {
 	if err := s.MonitorPID(pid); !errors.Is(err, gen.ErrTargetExist) {
 		return err
 	}
 	return nil
 }
 
-func (s *server) demonitor(pid gen.PID) { _ = s.DemonitorPID(pid) }
+func (s *server) demonitor(pid etf.PID) { _ = s.DemonitorPID(pid) }
 
-func (s *server) lacks(node gen.Atom, features dist.Flags) bool {
+func (s *server) lacks(node etf.Atom, features dist.Flags) bool {
 	return s.hub.PeerLacks != nil && s.hub.PeerLacks(string(node), features)
 }
 
-func (s *server) startRelay(node gen.Atom, feed int64) {
-	rex := gen.ProcessID{Name: "rex", Node: node}
+func (s *server) startRelay(node etf.Atom, feed int64) {
+	rex := etf.ProcessID{Name: "rex", Node: node}
 	_ = castRelay(s.PID(), feed, func(message any) error { return s.SendProcessID(rex, message) })
 }
 

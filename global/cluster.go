@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/etf"
 	"gonode/internal/delegate"
 	"gonode/internal/otp/evaluate"
@@ -94,7 +92,7 @@ func (v *view) query(ctx context.Context, peer node.Peer) (t table, err error) {
 func (v *view) add(m member) delegate.Verdict {
 	v.members = append(v.members, m)
 	for i, owner := range m.Owners {
-		if pid, ok := owner.(gen.PID); ok && v.isRival(i, pid) {
+		if pid, ok := owner.(etf.PID); ok && v.isRival(i, pid) {
 			v.taken[i] = true
 		}
 	}
@@ -106,7 +104,7 @@ func (v *view) add(m member) delegate.Verdict {
 
 // isRival reports whether pid, the listed owner of a name, prevents registration i. One of our own processes does so only
 // while it is alive, because an Erlang node still lists it for a moment after it has exited.
-func (v *view) isRival(i int, pid gen.PID) bool {
+func (v *view) isRival(i int, pid etf.PID) bool {
 	own := v.registrations[i].pid
 	if pid.Node != own.Node || pid.Creation != own.Creation {
 		return true

@@ -28,14 +28,14 @@ var ErrNoNodes = errors.New("no Erlang node is connected")
 // If a network partition heals and both sides have registered the same name for different processes, one of
 // the processes is killed, as with global:register_name/2. For this to work when node.Config.Permissions is
 // set, the Erlang nodes need permission to call global:resolve_it.
-func Register(ctx context.Context, n *node.Node, name any, pid gen.PID) error {
+func Register(ctx context.Context, n *node.Node, name any, pid etf.PID) error {
 	if err := register(ctx, n, name, pid); err != nil {
 		return fmt.Errorf("register %s in global: %w", etf.FormatLimit(name, 100), err)
 	}
 	return nil
 }
 
-func register(ctx context.Context, n *node.Node, name any, pid gen.PID) error {
+func register(ctx context.Context, n *node.Node, name any, pid etf.PID) error {
 	if string(pid.Node) != n.Name() {
 		return fmt.Errorf("process %s is on %s and can only be registered there", etf.Format(pid), string(pid.Node))
 	}
@@ -57,7 +57,7 @@ func register(ctx context.Context, n *node.Node, name any, pid gen.PID) error {
 // exportResolver exports the function that an Erlang node calls when it has found another process with the same name. It
 // delegates back to that node's global:random_exit_name/3, which kills one of the processes and returns the other.
 func exportResolver(n *node.Node) error {
-	return n.Export("global", "resolve_it", func(ctx context.Context, _, name any, one, other gen.PID) (winner gen.PID, err error) {
+	return n.Export("global", "resolve_it", func(ctx context.Context, _, name any, one, other etf.PID) (winner etf.PID, err error) {
 		caller, _ := node.Caller(ctx)
 		err = n.RPC(ctx, string(caller.Node), "global", "random_exit_name", &winner, name, one, other)
 		return winner, err
@@ -66,8 +66,8 @@ func exportResolver(n *node.Node) error {
 
 // Whereis returns the process that any connected node knows by a global name. If there is none, the error wraps
 // [node.ErrNoProcess]. Once a node has responded, Whereis waits about a second at most for nodes that hang.
-func Whereis(ctx context.Context, n *node.Node, name any) (gen.PID, error) {
-	var owner gen.PID
+func Whereis(ctx context.Context, n *node.Node, name any) (etf.PID, error) {
+	var owner etf.PID
 	outcome := ErrNoNodes
 	err := delegate.Search[any]{
 		Nodes: func() []node.Peer { return candidates(n) },
@@ -84,7 +84,7 @@ func Whereis(ctx context.Context, n *node.Node, name any) (gen.PID, error) {
 				}
 				return delegate.Unsuitable
 			}
-			if pid, ok := found.(gen.PID); ok {
+			if pid, ok := found.(etf.PID); ok {
 				owner, outcome = pid, nil
 				return delegate.Done
 			}
@@ -97,7 +97,7 @@ func Whereis(ctx context.Context, n *node.Node, name any) (gen.PID, error) {
 		err = outcome
 	}
 	if err != nil {
-		return gen.PID{}, fmt.Errorf("find %s in global: %w", etf.FormatLimit(name, 100), err)
+		return etf.PID{}, fmt.Errorf("find %s in global: %w", etf.FormatLimit(name, 100), err)
 	}
 	return owner, nil
 }

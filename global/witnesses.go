@@ -3,7 +3,7 @@ package global
 import (
 	"slices"
 
-	"ergo.services/ergo/gen"
+	"gonode/etf"
 )
 
 // witnesses holds the nodes that have known a process by its name, each with the ID of its connection at that time. The
@@ -13,7 +13,7 @@ type witnesses map[string]uint64
 // isGivenUp reports whether the name has been taken away from pid on purpose: a witness is still connected, but neither
 // it nor its peers list pid. The witness alone isn't enough, because it may have dropped the name by accident. That can happen
 // if a split releases the cluster's lock while the name is being registered again.
-func (v *view) isGivenUp(i int, pid gen.PID, w witnesses) bool {
+func (v *view) isGivenUp(i int, pid etf.PID, w witnesses) bool {
 	if v.isLostByDisconnect(i, w) {
 		return false
 	}
@@ -24,7 +24,7 @@ func (v *view) isGivenUp(i int, pid gen.PID, w witnesses) bool {
 }
 
 // isListedAround reports whether m, or a member that shares its names with m, lists pid as the owner of a name.
-func (v *view) isListedAround(m member, i int, pid gen.PID) bool {
+func (v *view) isListedAround(m member, i int, pid etf.PID) bool {
 	return slices.ContainsFunc(v.members, func(other member) bool {
 		return other.Owners[i] == pid && (other.Name == m.Name || slices.Contains(m.Nodes, other.Name))
 	})
@@ -34,7 +34,7 @@ func (v *view) isListedAround(m member, i int, pid gen.PID) bool {
 // name seemed free, and registering it has overwritten it on the others.
 func (v *view) isLostByDisconnect(i int, w witnesses) bool {
 	return slices.ContainsFunc(v.members, func(m member) bool {
-		owner, _ := m.Owners[i].(gen.PID)
+		owner, _ := m.Owners[i].(etf.PID)
 		id, ok := w[string(owner.Node)]
 		return ok && !v.isConnected(id)
 	})

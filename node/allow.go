@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 
-	"ergo.services/ergo/gen"
+	"gonode/etf"
 )
 
 var errNotAllowed = errors.New("it is not among the allowed nodes")
 
 // allows reports whether Config.Allow permits a connection with peer. If that function panics or hangs, it doesn't.
-func (n *Node) allows(ctx context.Context, peer gen.Atom) bool {
+func (n *Node) allows(ctx context.Context, peer etf.Atom) bool {
 	if n.cfg.Allow == nil {
 		return true
 	}

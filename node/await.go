@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/etf"
 	"gonode/internal/cluster/form"
 )
@@ -50,13 +48,13 @@ func standingTerm(s form.Standing) etf.Tuple {
 	if s.State == form.StateLeave {
 		s.State = form.StateWaiting
 	}
-	return etf.Tuple{gen.Atom(s.State), nodeAtoms(s.Peers), nodeAtoms(s.Holdups[:min(len(s.Holdups), maxHoldups)])}
+	return etf.Tuple{etf.Atom(s.State), nodeAtoms(s.Peers), nodeAtoms(s.Holdups[:min(len(s.Holdups), maxHoldups)])}
 }
 
 func nodeAtoms(names []string) etf.List {
 	atoms := etf.List{}
 	for _, name := range names {
-		atoms = append(atoms, gen.Atom(name))
+		atoms = append(atoms, etf.Atom(name))
 	}
 	return atoms
 }

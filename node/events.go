@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/etf"
 	"gonode/events"
 	"gonode/node/internal/ergo"
@@ -17,12 +15,12 @@ import (
 func (n *Node) startEventServer() error {
 	n.hub.PeerLacks = n.PeerLacks
 	for i, name := range n.cfg.EventNames {
-		server := gen.Atom(n.cfg.EventNames[0])
+		server := etf.Atom(n.cfg.EventNames[0])
 		factory := events.NewServer(&n.hub)
 		if i > 0 {
 			factory = ergo.Forwarder(server)
 		}
-		if err := n.ergo.KeepServer(gen.Atom(name), factory); err != nil {
+		if err := n.ergo.KeepServer(etf.Atom(name), factory); err != nil {
 			return fmt.Errorf("start the process %s: %w", name, err)
 		}
 		if err := n.exportEventFunctions(name, server); err != nil {
@@ -42,20 +40,20 @@ func (n *Node) checkHubClose() {
 
 // exportEventFunctions exports a module with one function for each request that the event server handles, like skycluster's
 // Cluster.Events, and those for await_cluster. They require no permissions, and the program can override them with Export.
-func (n *Node) exportEventFunctions(module string, server gen.Atom) error {
+func (n *Node) exportEventFunctions(module string, server etf.Atom) error {
 	call := func(ctx context.Context, request ...any) (reply any, err error) {
-		err = n.Call(NoConnect(ctx), gen.ProcessID{Name: server, Node: n.name}, etf.Tuple(request), &reply)
+		err = n.Call(NoConnect(ctx), etf.ProcessID{Name: server, Node: n.name}, etf.Tuple(request), &reply)
 		return reply, err
 	}
-	const subscribe, unsubscribe gen.Atom = "subscribe", "unsubscribe"
+	const subscribe, unsubscribe etf.Atom = "subscribe", "unsubscribe"
 	return errors.Join(
-		n.defaults.Add(module, string(subscribe), func(ctx context.Context, pid gen.PID) (any, error) {
+		n.defaults.Add(module, string(subscribe), func(ctx context.Context, pid etf.PID) (any, error) {
 			return call(ctx, subscribe, pid)
 		}),
-		n.defaults.Add(module, string(subscribe), func(ctx context.Context, pid gen.PID, options any) (any, error) {
+		n.defaults.Add(module, string(subscribe), func(ctx context.Context, pid etf.PID, options any) (any, error) {
 			return call(ctx, subscribe, pid, options)
 		}),
-		n.defaults.Add(module, string(unsubscribe), func(ctx context.Context, pid gen.PID) (any, error) {
+		n.defaults.Add(module, string(unsubscribe), func(ctx context.Context, pid etf.PID) (any, error) {
 			return call(ctx, unsubscribe, pid)
 		}),
 		n.defaults.Add(module, "await_cluster", n.awaitCluster),

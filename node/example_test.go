@@ -117,7 +117,7 @@ type counter struct {
 }
 
 // HandleCall handles calls such as GenServer.call({:counter, :"go@127.0.0.1"}, 5).
-func (c *counter) HandleCall(_ gen.PID, _ gen.Ref, request any) (any, error) {
+func (c *counter) HandleCall(_ etf.PID, _ etf.Ref, request any) (any, error) {
 	var n int
 	if err := etf.Convert(request, &n); err != nil {
 		return err, nil // {:error, text}

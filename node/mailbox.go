@@ -9,6 +9,7 @@ import (
 
 	"ergo.services/ergo/gen"
 
+	"gonode/etf"
 	"gonode/internal/util/memory"
 	"gonode/node/internal/ergo"
 	"gonode/node/internal/process"
@@ -26,7 +27,7 @@ import (
 // and callers receive {error, overloaded}. Down messages, and Exit messages from links, are never dropped.
 type Mailbox struct {
 	node  *Node
-	pid   gen.PID
+	pid   etf.PID
 	ended chan struct{} // closed when the process has exited and its name is free
 
 	mu      sync.Mutex
@@ -41,7 +42,7 @@ type Mailbox struct {
 
 // Message is a message received by a Mailbox.
 type Message struct {
-	From gen.PID // the sender; zero if unknown
+	From etf.PID // the sender; zero if unknown
 
 	// Body is one of the following:
 	//
@@ -56,7 +57,7 @@ type Message struct {
 // Exit is an exit signal received by a Mailbox, either because a linked process has exited or because a
 // process called exit/2.
 type Exit struct {
-	From   gen.PID
+	From   etf.PID
 	Reason error // see ExitReason
 }
 
@@ -94,14 +95,14 @@ const (
 // use, the error wraps [ErrNameTaken].
 func (n *Node) Mailbox(name string) (*Mailbox, error) {
 	m := &Mailbox{node: n, ended: make(chan struct{}), more: make(chan struct{}), account: n.queues.Account(n.cfg.maxUnread)}
-	if _, err := n.ergo.Start(gen.Atom(name), mailboxTarget{m}, ergo.Decoded); err != nil {
+	if _, err := n.ergo.Start(etf.Atom(name), mailboxTarget{m}, ergo.Decoded); err != nil {
 		return nil, fmt.Errorf("mailbox %s: %w", name, err)
 	}
 	return m, nil
 }
 
 // PID returns the pid of the mailbox.
-func (m *Mailbox) PID() gen.PID { return m.pid }
+func (m *Mailbox) PID() etf.PID { return m.pid }
 
 // Close closes the mailbox and discards its unread messages. Linked and monitoring processes see the exit
 // reason normal. When Close returns, the mailbox's name is free.
@@ -176,24 +177,24 @@ func (m *Mailbox) Call(ctx context.Context, to, request, reply any) error {
 
 // Monitor monitors a process. The mailbox receives a [Down] message when the process exits; see
 // [Node.Monitor].
-func (m *Mailbox) Monitor(ctx context.Context, target any) (gen.Ref, error) {
+func (m *Mailbox) Monitor(ctx context.Context, target any) (etf.Ref, error) {
 	return m.node.Monitor(ctx, m.pid, target)
 }
 
 // Demonitor removes a monitor; see [Node.Demonitor].
-func (m *Mailbox) Demonitor(ref gen.Ref) bool { return m.node.Demonitor(ref) }
+func (m *Mailbox) Demonitor(ref etf.Ref) bool { return m.node.Demonitor(ref) }
 
 // Link links the mailbox to a process. The mailbox receives an [Exit] message when the process exits; see
 // [Node.Link].
-func (m *Mailbox) Link(ctx context.Context, other gen.PID) error {
+func (m *Mailbox) Link(ctx context.Context, other etf.PID) error {
 	return m.node.Link(ctx, m.pid, other)
 }
 
 // Unlink removes a link; see [Node.Unlink].
-func (m *Mailbox) Unlink(other gen.PID) error { return m.node.Unlink(m.pid, other) }
+func (m *Mailbox) Unlink(other etf.PID) error { return m.node.Unlink(m.pid, other) }
 
 // Exit sends an exit signal from the mailbox; see [Node.Exit].
-func (m *Mailbox) Exit(to gen.PID, reason any) error { return m.node.Exit(m.pid, to, reason) }
+func (m *Mailbox) Exit(to etf.PID, reason any) error { return m.node.Exit(m.pid, to, reason) }
 
 // put queues a message. It fails if the mailbox is full, unless always is set.
 func (m *Mailbox) put(msg Message, trace *process.Trace, always bool) error {
@@ -221,7 +222,7 @@ func (m *Mailbox) put(msg Message, trace *process.Trace, always bool) error {
 // mailboxTarget receives the signals that are sent to a Mailbox.
 type mailboxTarget struct{ box *Mailbox }
 
-func (t mailboxTarget) Started(pid gen.PID) { t.box.pid = pid }
+func (t mailboxTarget) Started(pid etf.PID) { t.box.pid = pid }
 
 func (t mailboxTarget) Deliver(m process.Message) error {
 	_, isDown := m.Body.(Down) // DOWN messages bypass the mailbox limit, because each monitor sends only one

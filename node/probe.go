@@ -8,10 +8,9 @@ import (
 	"net"
 	"strings"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/dist"
 	"gonode/dist/handshake"
+	"gonode/etf"
 )
 
 // probeName returns an error if a listed node is unreachable or has a different name. Other problems are left for the real
@@ -44,7 +43,7 @@ func (n *Node) probeName(ctx context.Context, listed string) error {
 func (n *Node) askName(ctx context.Context, listed string) (own string, err error) {
 	// Use the same name in every attempt, because each new name would leak an atom on the peer.
 	self := fmt.Sprintf("probe-%08x-%s", crc32.ChecksumIEEE([]byte(listed)), n.cfg.Name)
-	return n.askNameAs(ctx, listed, gen.Atom(self))
+	return n.askNameAs(ctx, listed, etf.Atom(self))
 }
 
 // identify is like askName, but falls back to this node's real name if the peer accepts only certain names.
@@ -57,8 +56,8 @@ func (n *Node) identify(ctx context.Context, listed string) (own string, err err
 }
 
 // askNameAs implements askName, with self as the name of this node.
-func (n *Node) askNameAs(ctx context.Context, listed string, self gen.Atom) (own string, err error) {
-	err = n.dialFrom(ctx, self, gen.Atom(listed), n.probeHandshake(ctx, self, listed))
+func (n *Node) askNameAs(ctx context.Context, listed string, self etf.Atom) (own string, err error) {
+	err = n.dialFrom(ctx, self, etf.Atom(listed), n.probeHandshake(ctx, self, listed))
 	if e, ok := errors.AsType[*handshake.Error](err); ok {
 		return e.Other, err
 	}
@@ -67,11 +66,11 @@ func (n *Node) askNameAs(ctx context.Context, listed string, self gen.Atom) (own
 
 // probeHandshake returns a handshake function that introduces this node as self, and fails as soon as the peer has sent its
 // real name.
-func (n *Node) probeHandshake(ctx context.Context, self gen.Atom, peer string) func(net.Conn) error {
+func (n *Node) probeHandshake(ctx context.Context, self etf.Atom, peer string) func(net.Conn) error {
 	alive, _, _ := strings.Cut(peer, "@") // without the host, the expected name matches no real one
 	i := handshake.Initiator{
 		Self: dist.Hello{Name: self, Flags: n.cfg.Flags, Creation: n.creation},
-		Peer: gen.Atom(alive), Cookie: n.cfg.Cookie, StepTimeout: n.cfg.SetupTime,
+		Peer: etf.Atom(alive), Cookie: n.cfg.Cookie, StepTimeout: n.cfg.SetupTime,
 	}
 	return func(nc net.Conn) error {
 		_, err := i.Handshake(ctx, nc)
@@ -82,7 +81,7 @@ func (n *Node) probeHandshake(ctx context.Context, self gen.Atom, peer string) f
 // checkNameKind returns a handshake function that only reads the peer's real name, and always fails. It is used when this
 // node has a short name and the peer was found by IP address, which doesn't reveal whether the peer's name is short or
 // long. If it turns out to be long, the function returns the error mixedNames.
-func (n *Node) checkNameKind(ctx context.Context, self gen.Atom, peer string, mixedNames error) func(net.Conn) error {
+func (n *Node) checkNameKind(ctx context.Context, self etf.Atom, peer string, mixedNames error) func(net.Conn) error {
 	probe := n.probeHandshake(ctx, self, peer)
 	return func(nc net.Conn) error {
 		err := probe(nc)

@@ -7,8 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/etf"
 	"gonode/internal/util/blocking"
 	"gonode/node"
@@ -24,11 +22,11 @@ const dispatcherTimeout = time.Second
 // defaultDispatcher holds the default dispatcher of one remote worker's PubSub.
 type defaultDispatcher struct {
 	ready  chan struct{} // closed after the reply or dispatcherTimeout
-	module gen.Atom      // guarded by PubSub.mu
+	module etf.Atom      // guarded by PubSub.mu
 }
 
 // toSubscribers returns the dispatcher module that a worker should use for ordinary messages, as opposed to channel events.
-func (ps *PubSub) toSubscribers(ctx context.Context, worker gen.PID) (gen.Atom, error) {
+func (ps *PubSub) toSubscribers(ctx context.Context, worker etf.PID) (etf.Atom, error) {
 	if !ps.app.isElsewhere(worker) {
 		return scopeName, nil
 	}
@@ -49,14 +47,14 @@ func (ps *PubSub) toSubscribers(ctx context.Context, worker gen.PID) (gen.Atom, 
 }
 
 // defaultOf returns the defaultDispatcher for a worker. The first call for each worker starts querying its node.
-func (ps *PubSub) defaultOf(worker gen.PID) *defaultDispatcher {
+func (ps *PubSub) defaultOf(worker etf.PID) *defaultDispatcher {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	if d := ps.defaults[worker]; d != nil {
 		return d
 	}
 	workers := ps.everywhere()
-	maps.DeleteFunc(ps.defaults, func(old gen.PID, _ *defaultDispatcher) bool { return !slices.Contains(workers, old) })
+	maps.DeleteFunc(ps.defaults, func(old etf.PID, _ *defaultDispatcher) bool { return !slices.Contains(workers, old) })
 	d := &defaultDispatcher{ready: make(chan struct{}), module: scopeName}
 	ps.defaults[worker] = d
 	go func() { // exits when the reply arrives or the connection closes
@@ -75,15 +73,15 @@ func (ps *PubSub) defaultOf(worker gen.PID) *defaultDispatcher {
 
 // queryDispatcher returns the default dispatcher of the PubSub on a node. It returns "" for Go nodes, and for
 // phoenix_pubsub versions before 2.3, whose registry metadata has no dispatcher.
-func (ps *PubSub) queryDispatcher(name string) gen.Atom {
+func (ps *PubSub) queryDispatcher(name string) etf.Atom {
 	const registry = "Elixir.Registry"
 	ctx := node.NoConnect(context.Background())
 	if has, _ := ps.app.hasModule(ctx, name, registry); !has {
 		return ""
 	}
-	var adapterNameDispatcher [3]gen.Atom
+	var adapterNameDispatcher [3]etf.Atom
 	result := etf.OK(&adapterNameDispatcher)
-	err := ps.app.node.RPC(ctx, name, registry, "meta", result, module(ps.name), gen.Atom("pubsub"))
+	err := ps.app.node.RPC(ctx, name, registry, "meta", result, module(ps.name), etf.Atom("pubsub"))
 	if err != nil {
 		return ""
 	}

@@ -4,8 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"ergo.services/ergo/gen"
-
+	"gonode/etf"
 	"gonode/internal/util/blocking"
 )
 
@@ -13,7 +12,7 @@ import (
 //
 // Most calls only queue a message, which takes less time than starting a goroutine. So they run one after the other, and a
 // new goroutine takes over the remaining workers only when a call is about to wait. The call announces that with blocking.Begin.
-func fanOut(ctx context.Context, workers []gen.PID, send func(context.Context, gen.PID) error) error {
+func fanOut(ctx context.Context, workers []etf.PID, send func(context.Context, etf.PID) error) error {
 	switch len(workers) {
 	case 0:
 		return nil

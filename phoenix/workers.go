@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/etf"
 	"gonode/internal/util/private"
 	"gonode/node"
@@ -24,7 +22,7 @@ func (ps *PubSub) start() error {
 		return nil
 	}
 	// The pool size is unknown until another node connects, so always start the first worker. Most pools have only one.
-	if err := ps.join(gen.Atom(ps.adapter)); err != nil {
+	if err := ps.join(etf.Atom(ps.adapter)); err != nil {
 		return fmt.Errorf("subscribe to %s: %w", ps.name, err)
 	}
 	ps.joinAll()
@@ -61,7 +59,7 @@ func (ps *PubSub) joinAll() {
 
 // join starts a worker and adds it to group. The worker is registered under the group's name, so that
 // Phoenix.PubSub.direct_broadcast/4 can find it.
-func (ps *PubSub) join(group gen.Atom) error {
+func (ps *PubSub) join(group etf.Atom) error {
 	n := ps.app.node
 	refuse := func(context.Context, etf.Raw) (any, error) {
 		return nil, errors.New("PubSub workers don't answer calls")

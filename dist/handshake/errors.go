@@ -14,9 +14,8 @@ import (
 	"syscall"
 
 	"gonode/dist"
+	"gonode/etf"
 	"gonode/internal/util/syserr"
-
-	"ergo.services/ergo/gen"
 )
 
 // Kinds of handshake errors. Use errors.Is to test for them.
@@ -180,7 +179,7 @@ const otherCookie = " uses a different cookie: set the same cookie on both nodes
 const noCookie = "this node has no cookie: set one"
 
 // printable escapes and shortens an untrusted name for logs.
-func printable(name gen.Atom) string {
+func printable(name etf.Atom) string {
 	quoted := strconv.QuoteToASCII(string(name[:min(len(name), dist.MaxName)]))
 	return quoted[1 : len(quoted)-1]
 }

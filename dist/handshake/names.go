@@ -6,9 +6,8 @@ import (
 	"net/netip"
 	"strings"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/dist"
+	"gonode/etf"
 )
 
 // hasFormOfName reports whether h.Name has the form alive@host, or is only a host if the node asks for a name. Unlike
@@ -28,7 +27,7 @@ func hasFormOfName(h dist.Hello) bool {
 func isNamePart(s string) bool { return s != "" && !strings.Contains(s, "@") }
 
 // misnamed fails the handshake because the peer's own name differs from the name that was dialed.
-func (s *session) misnamed(dialed gen.Atom, peer dist.Hello) {
+func (s *session) misnamed(dialed etf.Atom, peer dist.Hello) {
 	same, hint := compareNames(string(dialed), string(peer.Name), s.isLocal())
 	s.fail(ErrName, fmt.Errorf("the node identifies itself as %s", printable(peer.Name)), hint)
 	s.err.Other = string(peer.Name)

@@ -11,9 +11,8 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/dist"
+	"gonode/etf"
 	"gonode/internal/util/wire"
 )
 
@@ -62,12 +61,12 @@ func parseSendName(b []byte) (dist.Hello, error) {
 	case tagSendName:
 		h.Flags = dist.Flags(r.Uint64())
 		h.Creation = r.Uint32()
-		h.Name = gen.Atom(r.Bytes(int(r.Uint16())))
+		h.Name = etf.Atom(r.Bytes(int(r.Uint16())))
 	case tagSendNameOld:
 		h.Old = true
 		r.Uint16() // skip the version; OTP ignores it too
 		h.Flags = dist.Flags(r.Uint32())
-		h.Name = gen.Atom(r.Rest())
+		h.Name = etf.Atom(r.Rest())
 	default:
 		r.Fail(fmt.Sprintf("expected a send_name, got a packet with tag %d", tag))
 	}
@@ -80,7 +79,7 @@ func appendStatus(dst []byte, status string) []byte {
 }
 
 // appendNamed appends the status packet that assigns a name: 's', "named:", NLen:16, Name, Creation:32.
-func appendNamed(dst []byte, name gen.Atom, creation uint32) []byte {
+func appendNamed(dst []byte, name etf.Atom, creation uint32) []byte {
 	dst = appendStatus(dst, statusNamed)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(name)))
 	dst = append(dst, name...)
@@ -88,7 +87,7 @@ func appendNamed(dst []byte, name gen.Atom, creation uint32) []byte {
 }
 
 // parseStatus parses a status packet. For the status "named:", it also returns the assigned name and creation.
-func parseStatus(b []byte) (status string, name gen.Atom, creation uint32, err error) {
+func parseStatus(b []byte) (status string, name etf.Atom, creation uint32, err error) {
 	r := open(b, tagStatus, "a status")
 	text := r.Rest()
 	rest, named := bytes.CutPrefix(text, []byte(statusNamed))
@@ -96,7 +95,7 @@ func parseStatus(b []byte) (status string, name gen.Atom, creation uint32, err e
 		return string(text[:min(len(text), maxStatusInText)]), "", 0, r.Err()
 	}
 	r = wire.NewReader(rest)
-	name = gen.Atom(r.Bytes(int(r.Uint16())))
+	name = etf.Atom(r.Bytes(int(r.Uint16())))
 	creation = r.Uint32()
 	return statusNamed, name, creation, r.Err()
 }
@@ -121,7 +120,7 @@ func parseChallenge(b []byte) (h dist.Hello, challenge uint32, err error) {
 	h.Flags = dist.Flags(r.Uint64())
 	challenge = r.Uint32()
 	h.Creation = r.Uint32()
-	h.Name = gen.Atom(r.Bytes(int(r.Uint16())))
+	h.Name = etf.Atom(r.Bytes(int(r.Uint16())))
 	return h, challenge, r.Err()
 }
 
@@ -191,9 +190,9 @@ func sameDigest(a, b [md5.Size]byte) bool { return subtle.ConstantTimeCompare(a[
 
 // randomName generates a name and a creation for a node that asks for a name. Creations below 4 are reserved for old
 // nodes.
-func randomName(host gen.Atom) (gen.Atom, uint32) {
+func randomName(host etf.Atom) (etf.Atom, uint32) {
 	length := min(13, dist.MaxName-len("@"+host))
-	return gen.Atom(rand.Text()[:length]) + "@" + host, max(newChallenge(), 4)
+	return etf.Atom(rand.Text()[:length]) + "@" + host, max(newChallenge(), 4)
 }
 
 // newChallenge returns a random number.

@@ -48,17 +48,17 @@ func (m *mailbox) call(ctx context.Context, to, request any, timeout time.Durati
 	defer cancel()
 	err = m.box.Call(ctx, to, request, &reply)
 	if errors.Is(err, gen.ErrNoConnection) {
-		err = &node.ExitReason{Term: etf.Tuple{gen.Atom("nodedown"), nodeOf(to)}}
+		err = &node.ExitReason{Term: etf.Tuple{etf.Atom("nodedown"), nodeOf(to)}}
 	}
 	return reply, err
 }
 
 // nodeOf returns the node of a process.
-func nodeOf(address any) gen.Atom {
+func nodeOf(address any) etf.Atom {
 	switch address := address.(type) {
-	case gen.PID:
+	case etf.PID:
 		return address.Node
-	case gen.ProcessID:
+	case etf.ProcessID:
 		return address.Node
 	}
 	return ""
@@ -98,17 +98,17 @@ func exitReason(err error) any {
 	lost, isLost := errors.AsType[*node.ConnectError](err)
 	switch {
 	case isException && exception.Class == "error":
-		return etf.Tuple{gen.Atom("exception"), exception.Reason, exception.Stack}
+		return etf.Tuple{etf.Atom("exception"), exception.Reason, exception.Stack}
 	case isException && exception.Class == "exit":
-		return etf.Tuple{gen.Atom("exception"), exception.Reason}
+		return etf.Tuple{etf.Atom("exception"), exception.Reason}
 	case isException:
 		return exception.Reason
 	case isLost:
-		return etf.Tuple{gen.Atom("nodedown"), gen.Atom(lost.Node)}
+		return etf.Tuple{etf.Atom("nodedown"), etf.Atom(lost.Node)}
 	case errors.Is(err, context.DeadlineExceeded):
-		return gen.Atom("timeout")
+		return etf.Atom("timeout")
 	case errors.Is(err, context.Canceled), errors.Is(err, node.ErrMailboxClosed):
-		return gen.Atom("normal")
+		return etf.Atom("normal")
 	}
 	return process.ReasonTerm(err)
 }

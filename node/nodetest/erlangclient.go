@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/etf"
 	"gonode/node"
 )
@@ -14,7 +12,7 @@ import (
 type erlangClient struct {
 	control *node.Node
 	box     *node.Mailbox
-	pid     gen.PID
+	pid     etf.PID
 	ended   context.Context
 	close   context.CancelFunc
 }
@@ -29,7 +27,7 @@ func newErlangClient(ctx context.Context, control *node.Node, name string) (clie
 	if err := control.Connect(ctx, name); err != nil {
 		return nil, err
 	}
-	if err := box.Send(ctx, gen.ProcessID{Name: "nodetest", Node: gen.Atom(name)}, box.PID()); err != nil {
+	if err := box.Send(ctx, etf.ProcessID{Name: "nodetest", Node: etf.Atom(name)}, box.PID()); err != nil {
 		return nil, err
 	}
 	m, err := box.Receive(ctx)
@@ -43,7 +41,7 @@ func newErlangClient(ctx context.Context, control *node.Node, name string) (clie
 
 // run sends a command to the Erlang process and waits for its result.
 func (c *erlangClient) run(ctx context.Context, command ...any) (any, error) {
-	if err := c.box.Send(ctx, c.pid, etf.Tuple{c.box.PID(), gen.Atom("answer"), etf.Tuple(command)}); err != nil {
+	if err := c.box.Send(ctx, c.pid, etf.Tuple{c.box.PID(), etf.Atom("answer"), etf.Tuple(command)}); err != nil {
 		return nil, err
 	}
 	return c.receive(ctx)
@@ -62,7 +60,7 @@ func (c *erlangClient) receive(ctx context.Context) (any, error) {
 		_      struct{} `etf:"tuple=answer"`
 		Result struct {
 			_     struct{} `etf:"tuple"`
-			Kind  gen.Atom
+			Kind  etf.Atom
 			Value any
 		}
 	}
@@ -75,8 +73,8 @@ func (c *erlangClient) receive(ctx context.Context) (any, error) {
 	return answer.Result.Value, nil
 }
 
-func (c *erlangClient) apply(ctx context.Context, module, function gen.Atom, args ...any) (any, error) {
-	return c.run(ctx, gen.Atom("apply"), module, function, etf.List(args))
+func (c *erlangClient) apply(ctx context.Context, module, function etf.Atom, args ...any) (any, error) {
+	return c.run(ctx, etf.Atom("apply"), module, function, etf.List(args))
 }
 
 func (c *erlangClient) call(ctx context.Context, to, request any, timeout time.Duration) (any, error) {
@@ -90,7 +88,7 @@ func (c *erlangClient) call(ctx context.Context, to, request any, timeout time.D
 }
 
 func (c *erlangClient) rpc(ctx context.Context, name, module, function string, args []any) (any, error) {
-	return c.apply(ctx, "erpc", "call", gen.Atom(name), gen.Atom(module), gen.Atom(function), etf.List(args), callTime.Milliseconds())
+	return c.apply(ctx, "erpc", "call", etf.Atom(name), etf.Atom(module), etf.Atom(function), etf.List(args), callTime.Milliseconds())
 }
 
 func (c *erlangClient) send(ctx context.Context, to, message any) error {
@@ -99,7 +97,7 @@ func (c *erlangClient) send(ctx context.Context, to, message any) error {
 }
 
 func (c *erlangClient) monitor(ctx context.Context, to any) (wait func() error, err error) {
-	_, err = c.run(ctx, gen.Atom("monitor"), to, nodeOf(to))
+	_, err = c.run(ctx, etf.Atom("monitor"), to, nodeOf(to))
 	return func() error {
 		_, err := c.receive(ctx)
 		return err
@@ -107,6 +105,6 @@ func (c *erlangClient) monitor(ctx context.Context, to any) (wait func() error, 
 }
 
 func (c *erlangClient) end() {
-	c.control.Exit(gen.PID{}, c.pid, gen.Atom("kill"))
+	c.control.Exit(etf.PID{}, c.pid, etf.Atom("kill"))
 	c.close()
 }

@@ -8,8 +8,6 @@ import (
 	"reflect"
 	"slices"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/etf"
 )
 
@@ -37,8 +35,8 @@ func (p *Peer) Upload(to, request, data any) *Result {
 	message := p.term(request)
 	r := &Result{t: p.t, what: func() string { return "upload" + arguments(address, message) }}
 	r.reply, r.err = p.upload(c, address, message, p.items(data))
-	if r.reply == gen.Atom("shutdown") {
-		r.reply = etf.Tuple{gen.Atom("error"), r.reply}
+	if r.reply == etf.Atom("shutdown") {
+		r.reply = etf.Tuple{etf.Atom("error"), r.reply}
 	}
 	return r
 }
@@ -49,7 +47,7 @@ func (p *Peer) upload(c client, address, request any, items iter.Seq2[any, error
 	reply, err := c.call(ctx, address, request, callTime)
 	var opened struct {
 		_    struct{} `etf:"tuple=upload"`
-		PID  gen.PID
+		PID  etf.PID
 		Room int
 	}
 	if err != nil || etf.Convert(reply, &opened) != nil {
@@ -62,7 +60,7 @@ func (p *Peer) upload(c client, address, request any, items iter.Seq2[any, error
 		}
 		encoded, err := etf.Marshal(item)
 		if err == nil {
-			err = c.send(ctx, opened.PID, etf.Tuple{gen.Atom("item"), item})
+			err = c.send(ctx, opened.PID, etf.Tuple{etf.Atom("item"), item})
 		}
 		if err != nil {
 			return nil, fmt.Errorf("send an item: %w", err)
@@ -71,7 +69,7 @@ func (p *Peer) upload(c client, address, request any, items iter.Seq2[any, error
 		if room > 0 {
 			continue
 		}
-		reply, err := c.call(ctx, opened.PID, gen.Atom("more"), streamTime)
+		reply, err := c.call(ctx, opened.PID, etf.Atom("more"), streamTime)
 		var granted struct {
 			_    struct{} `etf:"tuple=more"`
 			Room int
@@ -81,7 +79,7 @@ func (p *Peer) upload(c client, address, request any, items iter.Seq2[any, error
 		}
 		room = granted.Room
 	}
-	return c.call(ctx, opened.PID, gen.Atom("eof"), streamTime)
+	return c.call(ctx, opened.PID, etf.Atom("eof"), streamTime)
 }
 
 // items returns the items of an upload.

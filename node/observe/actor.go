@@ -2,6 +2,10 @@
 
 package observe
 
-import "ergo.services/ergo/gen"
+import (
+	"ergo.services/ergo/gen"
 
-func (t *tools) actor(pid gen.PID) (gen.ProcessInfo, error) { return t.node.Runtime().ProcessInfo(pid) }
+	"gonode/etf"
+)
+
+func (t *tools) actor(pid etf.PID) (gen.ProcessInfo, error) { return t.node.Runtime().ProcessInfo(pid) }

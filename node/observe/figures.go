@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/etf"
 	"gonode/internal/format/contract"
 	"gonode/node"
@@ -22,7 +20,7 @@ const maxServices = 20
 // figures returns the load figures that gonode doctor and gonode's dashboard display.
 func (t *tools) figures() contract.Figures {
 	used, _ := cpuTime(t.began)
-	limit, _ := t.systemInfo(gen.Atom("schedulers_online"))
+	limit, _ := t.systemInfo(etf.Atom("schedulers_online"))
 	schedulers, _ := limit.(int)
 	services := t.node.Stats().Services
 	return contract.Figures{
@@ -125,7 +123,7 @@ func waitingServices(all map[string]node.CallStats) []contract.Calls {
 // top returns the data for gonode top: the processes with the most queued messages, memory or activity. wait is the
 // time over which activity is measured, in milliseconds.
 func (t *tools) top(ctx context.Context, order string, lines, wait int) (contract.Top, error) {
-	before := map[gen.PID]int64{}
+	before := map[etf.PID]int64{}
 	for _, p := range t.processes(ctx) {
 		before[p.pid] = p.received
 	}

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/etf"
 	"gonode/internal/util/safe"
 	"gonode/node"
@@ -28,20 +26,20 @@ const (
 
 // page is an open dashboard page with charts.
 type page struct {
-	viewer gen.PID
+	viewer etf.PID
 	charts []chart
 }
 
 // chart corresponds to a Telemetry.Metrics struct in the dashboard's list of metrics.
 type chart struct {
-	Name []gen.Atom
+	Name []etf.Atom
 	Unit any
-	Tags []gen.Atom
+	Tags []etf.Atom
 }
 
 // allowCharts lets a node request charts. It is called once the node has passed the permission check for a
 // LiveDashboard function.
-func (t *tools) allowCharts(peer gen.Atom) {
+func (t *tools) allowCharts(peer etf.Atom) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.chartNodes) >= maxChartNodes {
@@ -50,7 +48,7 @@ func (t *tools) allowCharts(peer gen.Atom) {
 	t.chartNodes[peer] = struct{}{}
 }
 
-func (t *tools) chartsAllowed(peer gen.Atom) bool {
+func (t *tools) chartsAllowed(peer etf.Atom) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	_, ok := t.chartNodes[peer]
@@ -68,7 +66,7 @@ func (t *tools) serveMetrics() error {
 }
 
 func (t *tools) sendMetrics(box *node.Mailbox) {
-	pages := make(map[gen.Ref]page)
+	pages := make(map[etf.Ref]page)
 	next := time.Now()
 	for {
 		var m node.Message
@@ -108,11 +106,11 @@ func parsePage(request any) (p page, ok bool) {
 	}
 	var start struct {
 		_        struct{} `etf:"tuple"`
-		Module   gen.Atom
-		Function gen.Atom
+		Module   etf.Atom
+		Function etf.Atom
 		Args     []struct {
 			_      struct{} `etf:"tuple"`
-			Viewer gen.PID
+			Viewer etf.PID
 			Charts []any
 		}
 	}
@@ -133,8 +131,8 @@ func parsePage(request any) (p page, ok bool) {
 }
 
 // open handles the request to open a page.
-func (t *tools) open(box *node.Mailbox, pages map[gen.Ref]page, from gen.PID, request any) any {
-	refused := func(reason string) any { return etf.Tuple{gen.Atom("error"), gen.Atom(reason)} }
+func (t *tools) open(box *node.Mailbox, pages map[etf.Ref]page, from etf.PID, request any) any {
+	refused := func(reason string) any { return etf.Tuple{etf.Atom("error"), etf.Atom(reason)} }
 	p, ok := parsePage(request)
 	switch {
 	case !ok:
@@ -151,7 +149,7 @@ func (t *tools) open(box *node.Mailbox, pages map[gen.Ref]page, from gen.PID, re
 		return refused("noproc")
 	}
 	pages[ref] = p
-	return etf.Tuple{gen.Atom("ok"), box.PID()}
+	return etf.Tuple{etf.Atom("ok"), box.PID()}
 }
 
 // values returns all metrics, keyed by their LiveDashboard names with underscores in place of dots.
@@ -215,7 +213,7 @@ func (p *page) send(box *node.Mailbox, values map[string][]Metric, now time.Time
 		}
 	}
 	if len(entries) > 0 {
-		_ = box.Send(context.Background(), p.viewer, etf.Tuple{gen.Atom("telemetry"), entries})
+		_ = box.Send(context.Background(), p.viewer, etf.Tuple{etf.Atom("telemetry"), entries})
 	}
 }
 
@@ -237,13 +235,13 @@ func (c *chart) lines(metrics []Metric) map[string]float64 {
 
 // scale returns the factor that converts a metric's unit to a chart's unit.
 func scale(name string, unit any) float64 {
-	atom, _ := unit.(gen.Atom)
-	var factors map[gen.Atom]float64
+	atom, _ := unit.(etf.Atom)
+	var factors map[etf.Atom]float64
 	switch {
 	case strings.HasSuffix(name, "_bytes"):
-		factors = map[gen.Atom]float64{"kilobyte": 1e-3, "megabyte": 1e-6, "gigabyte": 1e-9}
+		factors = map[etf.Atom]float64{"kilobyte": 1e-3, "megabyte": 1e-6, "gigabyte": 1e-9}
 	case strings.HasSuffix(name, "_seconds"):
-		factors = map[gen.Atom]float64{"millisecond": 1e3, "microsecond": 1e6, "nanosecond": 1e9}
+		factors = map[etf.Atom]float64{"millisecond": 1e3, "microsecond": 1e6, "nanosecond": 1e9}
 	}
 	if f, ok := factors[atom]; ok {
 		return f

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/etf"
 	"gonode/node/internal/kernel"
 )
@@ -18,7 +16,7 @@ import (
 // memoryKinds lists the categories of the program's memory. The size of a category is the sum of its runtime/metrics
 // samples, and the first sample is the part that is in use.
 var memoryKinds = []struct {
-	name    gen.Atom
+	name    etf.Atom
 	samples []string
 }{
 	{
@@ -38,7 +36,7 @@ var memoryKinds = []struct {
 
 // memory is the size of one category of the program's memory, in bytes.
 type memory struct {
-	name       gen.Atom
+	name       etf.Atom
 	used, held int64
 }
 
@@ -114,9 +112,9 @@ func (t *tools) systemInfo(item any) (any, error) {
 		}
 	}
 	switch item {
-	case gen.Atom("dirty_cpu_schedulers"), gen.Atom("dirty_io_schedulers"):
+	case etf.Atom("dirty_cpu_schedulers"), etf.Atom("dirty_io_schedulers"):
 		return 0, nil
-	case gen.Atom("wordsize"):
+	case etf.Atom("wordsize"):
 		return strconv.IntSize / 8, nil
 	}
 	return nil, kernel.NoSystemInfo(item)
@@ -126,7 +124,7 @@ func (t *tools) systemInfo(item any) (any, error) {
 func keywords(pairs ...any) etf.List {
 	l := make(etf.List, 0, len(pairs)/2)
 	for i := 0; i+1 < len(pairs); i += 2 {
-		l = append(l, etf.Tuple{gen.Atom(pairs[i].(string)), pairs[i+1]})
+		l = append(l, etf.Tuple{etf.Atom(pairs[i].(string)), pairs[i+1]})
 	}
 	return l
 }

@@ -6,8 +6,6 @@ import (
 	"net"
 	"strings"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/etf"
 )
 
@@ -16,18 +14,18 @@ import (
 // dbg sent the function as code instead.) A Go node produces no traces, but etop still needs a TCP port to connect to.
 
 // relay implements dbg:do_relay/2 from OTP 25.
-func (t *tools) relay(ctx context.Context, parent gen.PID, tracer any) error {
-	return t.trace(ctx, parent, tracer, etf.Tuple{gen.Atom("started"), self(ctx)})
+func (t *tools) relay(ctx context.Context, parent etf.PID, tracer any) error {
+	return t.trace(ctx, parent, tracer, etf.Tuple{etf.Atom("started"), self(ctx)})
 }
 
 // relaySession implements dbg:do_relay/3 from OTP 27 and later.
-func (t *tools) relaySession(ctx context.Context, _ any, parent gen.PID, tracer any) error {
-	return t.trace(ctx, parent, tracer, etf.Tuple{gen.Atom("started"), self(ctx), t.node.Runtime().MakeRef()})
+func (t *tools) relaySession(ctx context.Context, _ any, parent etf.PID, tracer any) error {
+	return t.trace(ctx, parent, tracer, etf.Tuple{etf.Atom("started"), self(ctx), t.node.Runtime().MakeRef()})
 }
 
 // trace sends the "started" message to parent, and blocks until parent exits. If tracer specifies a TCP port, trace
 // listens on it in the meantime.
-func (t *tools) trace(ctx context.Context, parent gen.PID, tracer any, started etf.Tuple) error {
+func (t *tools) trace(ctx context.Context, parent etf.PID, tracer any, started etf.Tuple) error {
 	ctx, stop, err := t.whileAlive(ctx, parent)
 	if err != nil {
 		return err

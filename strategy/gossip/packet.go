@@ -9,8 +9,6 @@ import (
 	"net/netip"
 	"time"
 
-	"ergo.services/ergo/gen"
-
 	"gonode/etf"
 	"gonode/strategy"
 )
@@ -74,7 +72,7 @@ func newCodec(secret string) codec {
 // packet is encrypted.
 func (c codec) encode(kind Kind, node string) []byte {
 	// Append fails only for an invalid node name.
-	plain, _ := etf.Append([]byte(kind+"::"), etf.Map{{Key: gen.Atom("node"), Value: gen.Atom(node)}})
+	plain, _ := etf.Append([]byte(kind+"::"), etf.Map{{Key: etf.Atom("node"), Value: etf.Atom(node)}})
 	if c.block == nil {
 		return plain
 	}
@@ -118,7 +116,7 @@ func cutKind(b []byte) (kind Kind, term []byte) {
 
 // nodeIn returns the name in #{node => Name}, or "" if b is any other term.
 func nodeIn(b []byte) string {
-	var m struct{ Node gen.Atom }
+	var m struct{ Node etf.Atom }
 	if etf.Unmarshal(b, &m) != nil {
 		return ""
 	}
