@@ -100,7 +100,7 @@ func (b *Budget) change(from, to int) bool {
 	if b == nil || to == from {
 		return true
 	}
-	if share := private.Of(b); share != nil {
+	if share := private.Of(&b.nodeShare); share != nil {
 		share.Add(to - from)
 	}
 	free := int64(b.Limit) - b.used.Add(int64(to-from))
@@ -113,6 +113,6 @@ func (b *Budget) fitsShare(size int) bool {
 	if b == nil {
 		return true
 	}
-	share := private.Of(b)
+	share := private.Of(&b.nodeShare)
 	return share == nil || size <= share.Limit()-share.Used()
 }
