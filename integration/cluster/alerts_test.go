@@ -115,6 +115,13 @@ func alertStories() map[string]alertStory {
 			},
 			alerts: []string{`{alertname="GonodeNodeProblem",kind="gap"}`}, by: "6m",
 		},
+		"a singleton runs twice": {
+			series: map[string]string{
+				`gonode_node_problems{instance="%",node="shop",kind="global",level="bad"}`: during,
+				`gonode_node_problems{instance="%",node="web",kind="global",level="bad"}`:  during,
+			},
+			alerts: []string{`{alertname="GonodeNodeProblem",kind="global"}`}, by: "6m",
+		},
 		"a Go node is killed": {
 			series: map[string]string{
 				`up{instance="1"}`:                          except,

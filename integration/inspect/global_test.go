@@ -129,7 +129,7 @@ func TestNamesThatChangeQuicklyAreQuietAndHideNothing(t *testing.T) {
 	})
 }
 
-func TestSlowGlobalThatListsExitedProcessIsQuiet(t *testing.T) {
+func TestSlowGlobalIsOnlyReportedForRunningProcess(t *testing.T) {
 	needs.Long(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
 		a, b := c.Beam("a"), c.Beam("b")
@@ -139,6 +139,10 @@ func TestSlowGlobalThatListsExitedProcessIsQuiet(t *testing.T) {
 		harness.Eval(t, a, "true", `exit(global:whereis_name({billing, <<"s3cret">>}), kill)`)
 		harness.EvalWithin(t, a, "[]", "global:registered_names()")
 		require.Empty(t, globalProblems(examine(c, "a")))
+
+		startSingleton(t, a)
+		p := requireFinding(c, "a", "b lacks the global name {billing, _}")
+		require.Contains(t, p.Why, "global_name_server on b is slow or stuck")
 	})
 }
 

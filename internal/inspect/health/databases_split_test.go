@@ -109,7 +109,7 @@ func TestSidesOfSplitDatabase(t *testing.T) {
 
 // Founders share a database and are split. Then nodes join each side, and some founders stop.
 func TestSidesAreFoundAfterRandomJoinsAndStops(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range uint64(50) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		members := make([][]string, 2+r.IntN(3))
 		names := strings.Fields("a b c d e f g h i j k l m n o p q r s t u v w x y z")

@@ -38,7 +38,10 @@ func globalNames(v *view) []Problem {
 	if len(conflicts) > len(sameName) {
 		p.Why += " Other names are affected too."
 	}
-	if stuck := worst.stuckNode(); stuck != "" {
+	switch stuck := worst.stuckNode(); {
+	case len(worst.Busy) > 0: // the holder of a lock may only be waiting for that server
+		v.blameServer(&p, worst.Busy[0])
+	case stuck != "":
 		v.blameLock(&p, stuck)
 	}
 	if worst.length() < DifferenceTime {
@@ -113,7 +116,7 @@ func (c Conflict) stuckNode() string {
 	holders := map[string]bool{}
 	for node, lock := range c.Locks {
 		if len(c.Locks) == 1 {
-			return node // a request has arrived after its sender had given up, so only this node has the lock
+			return node // its holder has released the lock everywhere else
 		}
 		holders[lock.Holder] = true
 	}
@@ -121,6 +124,15 @@ func (c Conflict) stuckNode() string {
 		return ""
 	}
 	return slices.Collect(maps.Keys(holders))[0]
+}
+
+// blameServer replaces the remedy of p. Names are only merged once every node's server has responded.
+func (v *view) blameServer(p *Problem, busy string) {
+	short := v.shorts([]string{busy})[0]
+	p.Why += " global_name_server on " + short + " is slow or stuck, which delays the merge."
+	p.Fix = "Find out what keeps it busy. If it doesn't recover, restart " + short + ", which loses what it has in memory. " +
+		"Check whether any work was done twice."
+	p.Run = slices.Concat(command("gonode top %s --sort messages", busy), option("To restart it", restart([]string{busy})...))
 }
 
 // blameLock replaces the remedy of p. While the lock is set, restarting any other node wouldn't help.

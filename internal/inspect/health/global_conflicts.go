@@ -13,6 +13,7 @@ type Registry struct {
 	Sees   []string // the visible nodes that it is connected to
 	Owners map[GlobalName]Owner
 	Lock   Lock // zero unless the lock that protects global's names is set on the node
+	IsBusy bool // the server has messages in its mailbox
 }
 
 // GlobalName identifies a name that is registered with global. The name itself may be a secret, so it stays on the nodes.
@@ -44,6 +45,9 @@ type Conflict struct {
 
 	// Locks has the nodes on which the same lock has been set for as long as the conflict has lasted.
 	Locks map[string]Lock
+
+	// Busy has the nodes whose server has been busy in every comparison for that long.
+	Busy []string
 
 	span
 }
@@ -83,17 +87,22 @@ func (t *ConflictTracker) Update(now time.Time, registries []Registry, unanswere
 		}
 	}
 	locks := map[string]Lock{}
+	var busy []string
 	for _, r := range registries {
 		if r.Lock != (Lock{}) {
 			locks[r.Node] = r.Lock
+		}
+		if r.IsBusy {
+			busy = append(busy, r.Node)
 		}
 	}
 	for _, c := range conflictsAmong(registries) {
 		earlier, existed := before[c.id()]
 		c.span = earlier.extended(now)
-		c.Locks = locks
+		c.Locks = maps.Clone(locks)
+		c.Busy = slices.Clone(busy)
 		if existed {
-			c.Locks = maps.Clone(locks)
+			c.Busy = slices.DeleteFunc(c.Busy, func(node string) bool { return !slices.Contains(earlier.Busy, node) })
 			maps.DeleteFunc(c.Locks, func(node string, lock Lock) bool { return earlier.Locks[node] != lock })
 		}
 		t.conflicts[c.id()] = c

@@ -13,7 +13,7 @@ var billing = GlobalName{Key: 1, Check: 2, Shape: "Elixir.Shop.Billing"}
 
 // registries parses one comparison of the name billing. Each word describes a node: "b:a1" lists process 1 of node a, and "b:" lacks
 // the name. After that, "+" marks a process that has exited, "!c7" is lock 7 of a process on c, and "-a" a missing connection.
-// "b?" is a node that doesn't respond.
+// A final "*" marks a busy server, and "b?" is a node that doesn't respond.
 func registries(round string) (all []Registry, unanswered []string) {
 	for word := range strings.FieldsSeq(round) {
 		node := word[:1] + "@h"
@@ -21,10 +21,11 @@ func registries(round string) (all []Registry, unanswered []string) {
 			unanswered = append(unanswered, node)
 			continue
 		}
+		word, isBusy := strings.CutSuffix(word, "*")
 		word, apart, _ := strings.Cut(word[2:], "-")
 		word, lock, _ := strings.Cut(word, "!")
 		owner, hasExited := strings.CutSuffix(word, "+")
-		r := Registry{Node: node, Sees: slices.DeleteFunc([]string{"a@h", "b@h", "c@h"}, func(peer string) bool {
+		r := Registry{Node: node, IsBusy: isBusy, Sees: slices.DeleteFunc([]string{"a@h", "b@h", "c@h"}, func(peer string) bool {
 			return peer == node || strings.Contains(apart, peer[:1])
 		})}
 		if owner != "" {
@@ -126,6 +127,8 @@ func TestRemedyForConflictRestartsNodeWithStuckLock(t *testing.T) {
 		"a holder that hangs":          {times(4, "a:a1!b1 b:a1!b1 c:c1"), only("b@h")},
 		"a lock that is taken anew":    {append(times(3, "a:a1!a1 b:a1 c:c1"), "a:a1!a2 b:a1 c:c1"), choice},
 		"a stale lock, and a busy one": {append(times(3, "a:a1!a1 b:a1 c:!b1"), "a:a1!a2 b:a1 c:!b1"), only("c@h")},
+		"a server that hangs":          {times(4, "a:a1!a1 b:a1* c:"), append([]string{"gonode top b@h --sort messages"}, only("b@h")...)},
+		"a server that is busy once":   {append(times(3, "a:a1 b:a1 c:c1"), "a:a1* b:a1 c:c1"), choice},
 		"a missing name":               {times(4, "a:a1 b:a1 c:"), []string{"# To restart them:", "#   gonode call c@h init restart"}},
 	} {
 		require.Equal(t, tt.want, Find(compared(DifferenceTime, tt.rounds...))[0].Run, name)

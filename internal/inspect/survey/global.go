@@ -36,9 +36,10 @@ type digests struct {
 
 // registry is the result of global_owners.erl.
 type registry struct {
-	Sees  []string
-	Lock  health.Lock
-	Names []struct {
+	Sees   []string
+	Lock   health.Lock
+	IsBusy bool
+	Names  []struct {
 		health.GlobalName
 		PID gen.PID
 	}
@@ -147,8 +148,9 @@ func (c *nameComparison) lookUp(ctx context.Context, nodes []string, keys []int6
 	maps.Copy(c.failures, failures)
 	isAlive := c.checkOwners(ctx, found)
 	for _, node := range c.responsive(sortedKeys(found)) {
-		r := health.Registry{Node: node, Sees: found[node].Sees, Lock: found[node].Lock, Owners: map[health.GlobalName]health.Owner{}}
-		for _, name := range found[node].Names {
+		own := found[node]
+		r := health.Registry{Node: node, Sees: own.Sees, Lock: own.Lock, IsBusy: own.IsBusy, Owners: map[health.GlobalName]health.Owner{}}
+		for _, name := range own.Names {
 			pid := name.PID
 			r.Owners[name.GlobalName] = health.Owner{Node: string(pid.Node), PID: fmt.Sprint(pid.ID, pid.Creation), IsAlive: isAlive[pid]}
 		}

@@ -25,4 +25,6 @@ Lock = case ets:lookup(global_locks, global) of
     _ -> #{}
 end,
 
-#{sees => nodes(), lock => Lock, names => lists:map(Describe, Matches)}.
+{_, Messages} = process_info(whereis(global_name_server), message_queue_len),
+
+#{sees => nodes(), lock => Lock, is_busy => Messages > 0, names => lists:map(Describe, Matches)}.
