@@ -122,6 +122,12 @@ func (s *shops) retire(host int, options string) string {
 	return fmt.Sprintf(`rpc 'Shop.Database.retire(:"%s"%s)'`, s.node(host), options)
 }
 
+// readinessProbe runs the command of the probe in the example's manifest.
+func (s *shops) readinessProbe(host int) *harness.Program {
+	manifest := harness.ReadFile(s.t, "examples/mnesia/kubernetes.yaml")
+	return s.release(host, "rpc "+regexp.MustCompile(`\[bin/shop, rpc, ('.*')\]`).FindStringSubmatch(manifest)[1])
+}
+
 func (s *shops) gonode(arguments string) *harness.Program {
 	return s.c.Shell(fmt.Sprintf("GONODE_COOKIE=%s exec ip netns exec %s gonode %s", s.cookie, s.name(s.goHost), arguments))
 }

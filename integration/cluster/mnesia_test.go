@@ -167,6 +167,7 @@ func (s *shops) noGoNodes() {
 
 func (s *shops) mistakes() {
 	s.deploy()
+	s.readinessProbe(2).Exits(0)
 	s.fails(2, "rpc Shop.Database.create", "The database exists already")
 	s.fails(2, s.retire(3, ", force: true"), "Only a node that is down")
 
@@ -200,6 +201,7 @@ func (s *shops) interruptedCopy() {
 		_, err := os.Stat(filepath.Join(s.volume(1), s.node(1), "schema.DAT"))
 		return err == nil
 	})
+	s.readinessProbe(1).Exits(1)
 	s.cutPower()
 	s.requireColdStartWaitsFor1()
 }
