@@ -189,10 +189,10 @@ func isNamesResponse(b []byte) bool {
 // parseLine parses "name NAME at port PORT". NAME may contain spaces.
 func parseLine(line string) (Node, bool) {
 	line, ok := strings.CutPrefix(line, "name ")
-	at := strings.LastIndex(line, " at port ")
-	if !ok || at < 0 {
+	name, digits, hasPort := strings.CutLast(line, " at port ")
+	if !ok || !hasPort {
 		return Node{}, false
 	}
-	port, err := strconv.ParseUint(line[at+len(" at port "):], 10, 16)
-	return Node{Name: line[:at], Port: uint16(port)}, err == nil
+	port, err := strconv.ParseUint(digits, 10, 16)
+	return Node{Name: name, Port: uint16(port)}, err == nil
 }

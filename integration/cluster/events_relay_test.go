@@ -192,7 +192,7 @@ func (r *relayPair) batch(words []string) etf.Tuple {
 	for _, item := range words[1:] {
 		to, list, _ := strings.Cut(item, ":")
 		messages := etf.List{}
-		for _, message := range strings.Fields(strings.ReplaceAll(list, ",", " ")) {
+		for message := range strings.FieldsSeq(strings.ReplaceAll(list, ",", " ")) {
 			messages = append(messages, gen.Atom(message))
 		}
 		if name, group, ok := strings.Cut(to, "/"); ok {

@@ -159,8 +159,8 @@ func (g generator) sample(v reflect.Value, depth int) {
 		v.Set(reflect.MakeMap(v.Type()))
 		v.SetMapIndex(key, value)
 	case kind == reflect.Struct:
-		for i := range v.NumField() {
-			g.sample(v.Field(i), depth-1)
+		for _, field := range v.Fields() {
+			g.sample(field, depth-1)
 		}
 	default:
 		g.fill(v)

@@ -191,8 +191,8 @@ func (g generator) fill(v reflect.Value) {
 			v.SetMapIndex(key, value)
 		}
 	case reflect.Struct:
-		for i := range v.NumField() {
-			g.fill(v.Field(i))
+		for _, field := range v.Fields() {
+			g.fill(field)
 		}
 	default:
 		if v.CanInt() {
@@ -246,8 +246,8 @@ func meaning(v reflect.Value) string {
 		}
 		return meaning(v.Elem())
 	case reflect.Struct:
-		for i := range v.NumField() {
-			parts = append(parts, meaning(v.Field(i)))
+		for _, field := range v.Fields() {
+			parts = append(parts, meaning(field))
 		}
 	case reflect.Slice, reflect.Array:
 		for i := range v.Len() {

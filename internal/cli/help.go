@@ -196,7 +196,7 @@ func reflow(text string) string {
 // wrap splits text into lines of at most width bytes. A longer word gets its own line.
 func wrap(text string, width int) []string {
 	var lines []string
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		if last := len(lines) - 1; last >= 0 && len(lines[last])+1+len(word) <= width {
 			lines[last] += " " + word
 		} else {

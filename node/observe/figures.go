@@ -53,12 +53,9 @@ func unfinishedCalls(services map[string]node.CallStats) map[string]int64 {
 // share of such calls first. The calls to a service include those to its functions.
 func (t *tools) recentCalls(services map[string]node.CallStats) []contract.RecentCalls {
 	serviceOf := func(name string) string {
-		colon := strings.LastIndex(name, ":")
-		if colon < 0 {
-			return name
-		}
-		if _, isService := services[name[:colon]]; isService {
-			return name[:colon]
+		service, _, _ := strings.CutLast(name, ":")
+		if _, isService := services[service]; isService {
+			return service
 		}
 		return name
 	}

@@ -45,7 +45,7 @@ func (h *fakeHosts) Names(ctx context.Context, host string) ([]epmd.Node, error)
 		return nil, errors.New("no epmd there")
 	}
 	var nodes []epmd.Node
-	for _, name := range strings.Fields(names) {
+	for name := range strings.FieldsSeq(names) {
 		nodes = append(nodes, epmd.Node{Name: name, Port: 1})
 	}
 	return nodes, nil

@@ -38,7 +38,7 @@ func (n *network) Names(_ context.Context, host string) (nodes []epmd.Node, err 
 	if !ok || names == "down" {
 		return nil, errors.New("no epmd there")
 	}
-	for _, name := range strings.Fields(names) {
+	for name := range strings.FieldsSeq(names) {
 		nodes = append(nodes, epmd.Node{Name: name})
 	}
 	return nodes, nil

@@ -211,7 +211,7 @@ func requireDead(t *testing.T, pids string) {
 	text, err := os.ReadFile(pids)
 	require.NoError(t, err)
 	require.Len(t, strings.Fields(string(text)), 2)
-	for _, field := range strings.Fields(string(text)) {
+	for field := range strings.FieldsSeq(string(text)) {
 		pid, err := strconv.Atoi(field)
 		require.NoError(t, err)
 		require.Eventually(t, func() bool { return !alive(pid) }, patience, time.Millisecond, "process %d", pid)

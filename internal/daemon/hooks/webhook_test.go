@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -43,9 +44,7 @@ func (s *receiver) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer s.mu.Unlock()
 	code := s.codes[min(len(s.got), len(s.codes)-1)]
 	s.got, s.bodies, s.times = append(s.got, r), append(s.bodies, string(body)), append(s.times, time.Now())
-	for name, values := range s.header {
-		w.Header()[name] = values
-	}
+	maps.Copy(w.Header(), s.header)
 	w.WriteHeader(code)
 }
 

@@ -23,7 +23,7 @@ func TestMissingConnectionsAreGroupedIntoGaps(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			unseen := map[string][]string{}
-			for _, entry := range strings.Fields(c.unseen) {
+			for entry := range strings.FieldsSeq(c.unseen) {
 				node, others, _ := strings.Cut(entry, ":")
 				unseen[node] = strings.Split(others, ",")
 			}

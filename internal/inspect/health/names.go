@@ -47,11 +47,8 @@ func needDomains(hosts map[string]bool) bool {
 }
 
 func parts(name string) (alive, host string) {
-	i := strings.LastIndexByte(name, '@')
-	if i < 0 {
-		return name, ""
-	}
-	return name[:i], name[i+1:]
+	alive, host, _ = strings.CutLast(name, "@")
+	return alive, host
 }
 
 // withoutDomain returns the first label of a host name. It leaves IP addresses unchanged.

@@ -141,11 +141,10 @@ func parseQualified(text string) (f function, ok bool) {
 	if module, name, _ := strings.Cut(text, ":"); module != "" && name != "" {
 		return function{module: input.Bare(module), name: input.Bare(name)}, true
 	}
-	dot := strings.LastIndex(text, ".")
-	if dot <= 0 {
+	module, name, found := strings.CutLast(text, ".")
+	if !found || module == "" {
 		return function{}, false
 	}
-	module, name := text[:dot], text[dot+1:]
 	if name == "" || isCapitalized(name) { // all of it is a module name, as in Elixir.String
 		return function{}, false
 	}
