@@ -46,7 +46,7 @@ type Conflict struct {
 	// Locks has the nodes on which the same lock has been set for as long as the conflict has lasted.
 	Locks map[string]Lock
 
-	// Busy has the nodes whose server has been busy in every comparison for that long.
+	// Busy has the nodes whose server has been busy, or that have failed to respond, in every comparison for that long.
 	Busy []string
 
 	span
@@ -87,7 +87,8 @@ func (t *ConflictTracker) Update(now time.Time, registries []Registry, unanswere
 		}
 	}
 	locks := map[string]Lock{}
-	var busy []string
+	awaited := connectedTo(registries, unanswered)
+	busy := slices.Clone(awaited)
 	for _, r := range registries {
 		if r.Lock != (Lock{}) {
 			locks[r.Node] = r.Lock
@@ -98,6 +99,9 @@ func (t *ConflictTracker) Update(now time.Time, registries []Registry, unanswere
 	}
 	for _, c := range conflictsAmong(registries) {
 		earlier, existed := before[c.id()]
+		if len(awaited) > 0 && !c.isDuplicate() && earlier.length() < DifferenceTime {
+			continue // a node that joins gets no names until every member has responded or timed out
+		}
 		c.span = earlier.extended(now)
 		c.Locks = maps.Clone(locks)
 		c.Busy = slices.Clone(busy)
@@ -107,6 +111,13 @@ func (t *ConflictTracker) Update(now time.Time, registries []Registry, unanswere
 		}
 		t.conflicts[c.id()] = c
 	}
+}
+
+// connectedTo returns those of the nodes that one of the registries' nodes is connected to.
+func connectedTo(registries []Registry, nodes []string) []string {
+	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool {
+		return !slices.ContainsFunc(registries, func(r Registry) bool { return slices.Contains(r.Sees, node) })
+	})
 }
 
 // dependsOn reports whether the conflict can't be seen without the node.

@@ -82,6 +82,7 @@ func TestOnlyLastingConflictsAboutGlobalNamesAreReported(t *testing.T) {
 		"the name keeps moving":            {[]string{"a:a1 b:b1", "a:a2 b:b1", "a:a2 b:b2", "a:a3 b:b2", "a:a3 b:b3"}, ""},
 		"the name is always on its way":    {[]string{"a:a1 b:", "a:a2 b:", "a:a3 b:", "a:a4 b:"}, ""},
 		"each step of a deployment joins":  {[]string{"a:a1 b: c:a1", "a:a1 b: c:a1", "a:a1 b:a1 c:", "a:a1 b:a1 c:"}, ""},
+		"a join waits for a paused member": {times(6, "a:a1!c1 b? c:!c1"), ""},
 		"a node stops responding":          {append(times(1, two), times(5, "a:a1 b:a1 c?")...), ""},
 		"a node hasn't responded for long": {append(times(4, two), times(12, "a:a1 b:a1 c?")...), ""},
 	} {
@@ -128,6 +129,7 @@ func TestRemedyForConflictRestartsNodeWithStuckLock(t *testing.T) {
 		"a lock that is taken anew":    {append(times(3, "a:a1!a1 b:a1 c:c1"), "a:a1!a2 b:a1 c:c1"), choice},
 		"a stale lock, and a busy one": {append(times(3, "a:a1!a1 b:a1 c:!b1"), "a:a1!a2 b:a1 c:!b1"), only("c@h")},
 		"a server that hangs":          {times(4, "a:a1!a1 b:a1* c:"), append([]string{"gonode top b@h --sort messages"}, only("b@h")...)},
+		"a paused member":              {times(4, "a:a1!c1 b? c:c1!c1"), append([]string{"gonode top b@h --sort messages"}, only("b@h")...)},
 		"a server that is busy once":   {append(times(3, "a:a1 b:a1 c:c1"), "a:a1* b:a1 c:c1"), choice},
 		"a missing name":               {times(4, "a:a1 b:a1 c:"), []string{"# To restart them:", "#   gonode call c@h init restart"}},
 	} {
