@@ -16,7 +16,7 @@ const (
 	separate            destination = iota // they have different readers
 	sharedTerminal                         // the log omits the events
 	sharedFile                             // the same, in a file, a pipe or systemd's journal
-	sharedStructuredLog                    // like sharedFile, but the user has chosen a log format, so only the log has the events
+	sharedStructuredLog                    // a regular file for which the user has chosen a log format, so only the log has the events
 )
 
 // destinationOf returns the destination of the events that p prints. Call it after the log has been configured.
@@ -30,6 +30,8 @@ func destinationOf(a *cli.App, p output.Printer) destination {
 		return separate
 	case a.Log.Format == "":
 		return sharedFile
+	case !stat(a.Stdout).Mode().IsRegular(): // only printing the events shows that the reader of a pipe has gone
+		return separate
 	}
 	return sharedStructuredLog
 }

@@ -138,6 +138,19 @@ func TestNodeEventsAppearOnceInSharedFile(t *testing.T) {
 	}
 }
 
+// The command exits when it can't print an event, so it has to print them even if the log in the same pipe has them too.
+func TestEventsArePrintedToPipeWithStructuredLog(t *testing.T) {
+	r, w, err := os.Pipe()
+	require.NoError(t, err)
+	defer r.Close()
+	defer w.Close()
+	require.NoError(t, r.SetReadDeadline(time.Now().Add(time.Minute)))
+	address, stop := startRun(t, w, w, "--log-format json")
+	defer stop()
+	startPeer(t, address)
+	readUntil(t, bufio.NewReader(r), "Z up   peer@")
+}
+
 // startRun runs the command until stop is called, and returns the address that its node is about to listen on.
 func startRun(t *testing.T, stdout, stderr *os.File, flags string) (address string, stop func()) {
 	env := map[string]string{"GONODE_COOKIE": "secret", "XDG_RUNTIME_DIR": t.TempDir()}
