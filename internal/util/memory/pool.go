@@ -37,7 +37,7 @@ func (s *Share) Limit() int {
 	left := s.pool.limit
 	for _, other := range s.pool.shares {
 		if other != s {
-			left -= other.Used()
+			left -= min(other.Used(), other.most) // a single large item may exceed the limit of its part
 		}
 	}
 	return min(max(left, s.least), s.most)

@@ -16,6 +16,7 @@ func TestShareHasWhatOthersLeave(t *testing.T) {
 		{"its own use doesn't count", 60, 0, 0, 64},
 		{"the others leave enough", 0, 20, 12, 64},
 		{"the others leave less", 10, 40, 20, 36},
+		{"another part exceeds its limit", 0, 75, 0, 32},
 		{"the others leave nothing", 0, 64, 64, 16},
 	} {
 		t.Run(test.name, func(t *testing.T) {
