@@ -92,6 +92,8 @@ func TestNameOrRouteSelectsInterface(t *testing.T) {
 	ipv6 := &net.IPNet{IP: net.ParseIP("fd00::1"), Mask: net.CIDRMask(64, 128)}
 	dualStack := newIface(privateIface.Interface, []net.Addr{ipv6, &net.IPNet{IP: net.IPv4(10, 9, 0, 1), Mask: net.CIDRMask(24, 32)}})
 	onlyIPv6 := newIface(privateIface.Interface, []net.Addr{ipv6})
+	vpn := dualStack
+	vpn.Interface = tunnelIface.Interface
 	both, one := []iface{loIface, privateIface, sharedIface, tunnelIface}, []iface{loIface, sharedIface}
 	for _, tt := range []struct {
 		name, answer, route string
@@ -101,6 +103,8 @@ func TestNameOrRouteSelectsInterface(t *testing.T) {
 		{"the name beats the route", "10.9.0.1", "10.8.0.1", both, "private"},
 		{"an IPv6 address", "fd00::1", "10.8.0.1", []iface{loIface, dualStack, sharedIface}, "private"},
 		{"a network without IPv4", "fd00::1", "10.8.0.1", []iface{loIface, onlyIPv6, sharedIface}, "shared"},
+		{"an IPv6 address without multicast", "fd00::1", "10.8.0.1", []iface{loIface, vpn, sharedIface}, "shared"},
+		{"the same without a route", "fd00::1", "", []iface{loIface, vpn, sharedIface}, "shared"},
 		{"a tunnel", "10.7.0.1", "10.8.0.1", both, "tunnel"},
 		{"all addresses", "10.8.0.1 10.9.0.1", "10.9.0.1", both, "private"},
 		{"behind NAT", "192.0.2.1", "10.9.0.1", both, "private"},

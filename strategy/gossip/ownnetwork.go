@@ -141,7 +141,13 @@ func (o *ownNetwork) endLookup(result lookupResult) {
 // needs, and group is an address to which it sends.
 func (o *ownNetwork) choose(all []iface, flag net.Flags, group netip.Addr) netip.Addr {
 	routed := o.routeTo(group)
-	if named := present(all, o.addrs); len(named) > 0 {
+	capable := slices.DeleteFunc(slices.Clone(all), func(f iface) bool { return !f.isCapable(flag) })
+	hasIPv4 := slices.ContainsFunc(o.addrs, netip.Addr.Is4)
+	candidates := all
+	if !hasIPv4 { // an IPv6 name may belong to a VPN that can't carry gossip
+		candidates = capable
+	}
+	if named := present(candidates, o.addrs); len(named) > 0 {
 		o.wasOnHost = true
 		if slices.Contains(named, routed) { // systemd resolves the machine's name to all of its addresses
 			return routed
@@ -152,12 +158,11 @@ func (o *ownNetwork) choose(all []iface, flag net.Flags, group netip.Addr) netip
 		return o.addrs[0]
 	}
 	// libcluster uses the interface of the route, which is usually the default route, whatever its node is called.
-	capable := slices.DeleteFunc(slices.Clone(all), func(f iface) bool { return !f.isCapable(flag) })
 	if len(present(capable, []netip.Addr{routed})) > 0 {
 		return routed
 	}
-	// An isolated network has no default route. But if the name may point elsewhere, its network may not be up yet.
-	if len(capable) == 1 && o.isKnown && len(o.addrs) == 0 {
+	// An isolated network has no default route. But if the name may have an IPv4 address, its network may not be up yet.
+	if len(capable) == 1 && o.isKnown && !hasIPv4 {
 		return capable[0].addrs[0]
 	}
 	return netip.Addr{}
