@@ -93,6 +93,14 @@ func TestDiscoverNotesAssumedNames(t *testing.T) {
 	require.NotContains(t, notes("-O", "basename=shop"), "assumes")
 }
 
+func TestDiscoverFailsIfPatternReachesNoEPMD(t *testing.T) {
+	server := dnstest.Start(t, "app.test. 60 IN A 127.0.0.1")
+	code, _, stderr := runCommand(t, "discover", "--strategy", "dns", "-O", "server="+server.Addr(), "-O", "query=app.test.",
+		"-O", "basename=shop*", "--epmd-port", strconv.Itoa(freeport.Get()))
+	require.Equal(t, cli.ExitUnreachable, code, stderr)
+	require.Contains(t, stderr, "the names of the nodes on 127.0.0.1 are unknown")
+}
+
 func TestDiscoverByHTTP(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/nodes" {
