@@ -199,17 +199,20 @@ func TestNodeCountsAsWaitingUntilItGoesOn(t *testing.T) {
 		c := newAwaiting(cluster)
 		a, b := c.start("a", "#{basename => go}"), c.start("b", "#{basename => go}")
 		harness.Eval(t, b, "true", "net_kernel:connect_node('a@127.0.0.1')")
-		for application, boot := range map[string]string{"in_start": "Retry", "in_task": "fun() -> spawn(Retry), ok end"} {
-			a.Eval(t, retry+"spawn(fun() -> gonode_booter:boot("+application+", "+boot+") end)")
-			harness.EvalWithin(t, a, "true", "is_pid(whereis(caller))")
-			harness.Eval(t, b, "true", "{error, Reason} = gonode_booter:await(%s, 500), gonode_events:is_gonode_failure(Reason)", application)
-			a.Eval(t, "Caller = whereis(caller), unregister(caller), Caller ! go_on")
-			harness.Eval(t, b, "ok", "gonode_booter:await(%s, infinity)", application)
-			harness.EvalWithin(t, a, "went_on", stage)
-		}
+		a.Eval(t, retry+"spawn(fun() -> gonode_booter:boot(in_start, Retry) end)")
+		harness.EvalWithin(t, a, "true", "is_pid(whereis(caller))")
+		harness.Eval(t, b, "true", "{error, Reason} = gonode_booter:await(in_start, 500), gonode_events:is_gonode_failure(Reason)")
+		a.Eval(t, "caller ! go_on")
+		harness.Eval(t, b, "ok", "gonode_booter:await(in_start, infinity)")
+		harness.EvalWithin(t, a, "went_on", stage)
 
-		harness.Eval(t, a, "ok", "gonode_booter:boot(crashes, fun() -> spawn(fun() -> exit(gonode_events:await_cluster(0)) end), ok end)")
-		harness.EvalWithin(t, a, "waiting", stage)
-		harness.Eval(t, b, "{error,no_forming_node}", "gonode_booter:await(crashes, 500)")
+		t.Log("a task that has exited may be followed by another, even if start/2 has made a call too")
+		for application, first := range map[string]string{"in_task": "ok", "in_both": "gonode_events:await_cluster(0)"} {
+			harness.Eval(t, a, "ok", `gonode_booter:boot(%s, fun() -> %s,
+				{_, Ref} = spawn_monitor(fun() -> gonode_events:await_cluster(0) end), receive {'DOWN', Ref, _, _, normal} -> ok end end)`,
+				application, first)
+			harness.Eval(t, b, "{error,no_forming_node}", "gonode_booter:await(%s, 500)", application)
+			harness.Eval(t, a, "waiting", stage)
+		}
 	})
 }

@@ -1,7 +1,8 @@
 %% @private
 %% Records how far each application has got in await_cluster, in persistent terms that peers and Go
-%% nodes read. After a timeout, the stage remains waiting for as long as the caller may try again. So
-%% the first call starts this process, which watches the callers of all instances.
+%% nodes read. After a timeout, the stage remains waiting, because the application may try again. It
+%% has only gone on if its start/2 has made the calls, and has returned. The first call starts this
+%% process, which watches for that on behalf of all instances.
 -module(gonode_events_stage).
 -behaviour(gen_server).
 
@@ -12,7 +13,8 @@
 -define(CHECK_INTERVAL, 100).
 
 -type application() :: {ok, atom()} | undefined.
--type callers() :: #{pid() => {Instance :: atom(), application()}}.
+%% A pid is that of an application's start/2. All its other callers share an entry, which is never removed.
+-type callers() :: #{pid() | application() => {Instance :: atom(), application()}}.
 
 %% The term is waiting, went_on or joined. This key is for the node as a whole.
 -spec key() -> tuple().
@@ -37,18 +39,19 @@ handle_call({Stage, Instance, Application}, {Caller, _Tag}, Callers) ->
     advance(key(), Stage),
     advance(key(Application), Stage),
     _ = Stage =:= joined andalso tell_go_nodes(Instance, await_cluster, [true]),
-    _ = is_map_key(Caller, Callers) orelse watch(Caller, Application),
-    {reply, ok, Callers#{Caller => {Instance, Application}}}.
+    case {process_info(Caller, initial_call), Application} of
+        {{initial_call, {application_master, _, _}}, {ok, Name}} ->
+            _ = is_map_key(Caller, Callers) orelse (self() ! {starting, Caller, Name}),
+            {reply, ok, Callers#{Caller => {Instance, Application}}};
+        _ ->
+            {reply, ok, Callers#{Application => {Instance, Application}}}
+    end.
 
 -spec handle_cast(term(), callers()) -> {noreply, callers()}.
 handle_cast(_Request, Callers) -> {noreply, Callers}.
 
-%% A caller that has crashed hasn't gone on, and its supervisor may try again.
--spec handle_info(term(), callers()) -> {noreply, callers()}.
-handle_info({'DOWN', _Ref, process, Caller, normal}, Callers) ->
-    {noreply, go_on(maps:take(Caller, Callers))};
-handle_info({'DOWN', _Ref, process, Caller, _Crash}, Callers) ->
-    {noreply, maps:remove(Caller, Callers)};
+%% The process that runs an application's start/2 lives on, and nothing announces that it has returned.
+-spec handle_info({starting, pid(), atom()}, callers()) -> {noreply, callers()}.
 handle_info({starting, Caller, Name} = Check, Callers) ->
     IsRunning = try
                     lists:keymember(Name, 1, application:which_applications(infinity))
@@ -59,13 +62,6 @@ handle_info({starting, Caller, Name} = Check, Callers) ->
         false -> {noreply, maps:remove(Caller, Callers)}; % the start has failed
         true when IsRunning -> {noreply, go_on(maps:take(Caller, Callers))};
         true -> erlang:send_after(?CHECK_INTERVAL, self(), Check), {noreply, Callers}
-    end.
-
-%% The process that runs an application's start/2 lives on, and nothing announces that it has returned.
-watch(Caller, Application) ->
-    case {process_info(Caller, initial_call), Application} of
-        {{initial_call, {application_master, _, _}}, {ok, Name}} -> self() ! {starting, Caller, Name};
-        _ -> monitor(process, Caller)
     end.
 
 go_on({{Instance, Application}, Others}) ->
