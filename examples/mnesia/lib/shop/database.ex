@@ -95,12 +95,19 @@ defmodule Shop.Database do
     end
   end
 
-  # If the peer goes away, this node exits, so that it has no part in a cold start.
   defp copy_from(peer) do
     {:ok, _} = Application.ensure_all_started(:mnesia, :permanent)
     {:ok, [^peer]} = :mnesia.change_config(:extra_db_nodes, [peer])
-    :ok = :mnesia.wait_for_tables(existing_tables(), @call_timeout)
+    await_copy(peer)
     store_tables()
+  end
+
+  # If the peer goes away, this node exits at once, so that it has no part in a cold start.
+  defp await_copy(peer) do
+    with {:timeout, _tables} <- :mnesia.wait_for_tables(existing_tables(), 200) do
+      if peer in down_nodes(), do: raise("#{peer} went down before this node had its tables.")
+      await_copy(peer)
+    end
   end
 
   defp store_tables do

@@ -17,7 +17,7 @@ defmodule Shop.Volume do
 
       others ->
         raise "This node is #{node()}, but its volume has the data of #{Enum.join(others, ", ")}. " <>
-                "Start the node under its old name."
+                "Start the node under its old name, or move that directory out of the volume."
     end
   end
 
