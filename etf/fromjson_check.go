@@ -54,17 +54,18 @@ func compareLists(received, written jsontext.Value, elem reflect.Type) *ValueErr
 	return nil
 }
 
-// compareObjects is like compareJSON for objects. If each field of a struct has its key, the other keys don't count. They may be
-// computed from the current time, or come from a newer version of the program.
+// compareObjects is like compareJSON for objects. In a struct, a key without a field only counts if the method may have written a
+// field under it. Otherwise, it may be computed from the current time, or come from a browser or a newer version of the program.
 func compareObjects(received, written map[string]jsontext.Value, t reflect.Type) *ValueError {
 	fields := jsonFieldsOf(t)
-	lacksKey := func(f jsonField) bool { return f.needsKey && lookUp(received, f.name) == nil }
-	isComplete := t.Kind() == reflect.Struct && !slices.ContainsFunc(fields, lacksKey)
 	for _, key := range slices.Sorted(maps.Keys(received)) {
 		value, typ := written[key], elemOf(t)
-		if i := slices.IndexFunc(fields, func(f jsonField) bool { return isSameName(f.name, key) }); i >= 0 {
-			value, typ = lookUp(written, key), fields[i].typ
-		} else if isComplete {
+		mayHaveKey := func(f jsonField) bool {
+			return f.needsKey && (!f.isHelper || value != nil) && f.in(received) == nil && f.in(written) == nil
+		}
+		if f := fields.find(key); f != nil {
+			value, typ = f.in(written), f.typ
+		} else if t.Kind() == reflect.Struct && !slices.ContainsFunc(fields, mayHaveKey) {
 			continue
 		}
 		if e := compareJSON(received[key], value, typ); e != nil {
@@ -107,46 +108,87 @@ func elemOf(t reflect.Type) reflect.Type {
 	return t.Elem()
 }
 
-// lookUp returns the value of the key that unmarshalJSON would match with name, or nil.
-func lookUp(object map[string]jsontext.Value, name string) jsontext.Value {
-	if value, ok := object[name]; ok {
+// A jsonField is a field whose data a MarshalJSON method may write.
+type jsonField struct {
+	name      string
+	usualName string       // its key in a term
+	typ       reflect.Type // any if encoding/json doesn't set the field
+	needsKey  bool         // if its key is missing, the method may have written it under another one
+	isHelper  bool         // it is something like a logger, so it doesn't explain a key that the method omits
+}
+
+// in returns the value of the field in an object, or nil.
+func (f *jsonField) in(object map[string]jsontext.Value) jsontext.Value {
+	if value, ok := object[f.name]; ok {
 		return value
 	}
 	for key, value := range object {
-		if isSameName(key, name) {
+		if strings.EqualFold(key, f.name) {
 			return value
 		}
 	}
-	return nil
+	return object[f.usualName]
 }
 
-var withoutDelimiters = strings.NewReplacer("_", "", "-", "")
+type jsonFields []jsonField
 
-func isSameName(a, b string) bool {
-	return strings.EqualFold(withoutDelimiters.Replace(a), withoutDelimiters.Replace(b))
-}
-
-// A jsonField is a field whose data a MarshalJSON method may write.
-type jsonField struct {
-	name     string
-	typ      reflect.Type // any if encoding/json doesn't set the field
-	needsKey bool         // if its key is missing, the method may have written it under another one
+// find returns the field that has key as its JSON name, or else as its usual name, or nil.
+func (fields jsonFields) find(key string) (usual *jsonField) {
+	for i, f := range fields {
+		if strings.EqualFold(f.name, key) {
+			return &fields[i]
+		}
+		if f.usualName == key {
+			usual = &fields[i]
+		}
+	}
+	return usual
 }
 
 // jsonFieldsOf returns the fields of t if it is a struct, including the promoted ones.
-func jsonFieldsOf(t reflect.Type) (fields []jsonField) {
+func jsonFieldsOf(t reflect.Type) (fields jsonFields) {
 	if t.Kind() != reflect.Struct {
 		return nil
 	}
 	for _, f := range reflect.VisibleFields(t) {
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
+		usualName, _, _ := strings.Cut(f.Tag.Get("etf"), ",")
+		usualName = cmp.Or(usualName, snakeCase(f.Name))
 		switch {
 		case f.Name == "_", isLock(t.Field(f.Index[0]).Type), f.Anonymous && name == "" && structOf(f.Type) != nil:
 		case name == "-", !f.IsExported():
-			fields = append(fields, jsonField{f.Name, reflect.TypeFor[any](), name != "-" && !isOmitted(f) && hasOwnJSON(t)})
+			needsKey := name != "-" && !isOmitted(f) && hasOwnJSON(t)
+			isService := f.Type.Kind() == reflect.Interface && f.Type.NumMethod() > 0 // such as a connection or a context
+			fields = append(fields, jsonField{f.Name, usualName, reflect.TypeFor[any](), needsKey, isService || isHelper(t, f)})
 		default:
-			fields = append(fields, jsonField{cmp.Or(name, f.Name), f.Type, !strings.Contains(options, "omit")})
+			fields = append(fields, jsonField{cmp.Or(name, f.Name), usualName, f.Type, !strings.Contains(options, "omit"), false})
 		}
 	}
 	return fields
+}
+
+// useJSONNames replaces the usual names of fields by their JSON names in a result of Plain that is meant for the type t. It reports
+// whether it has found any.
+func useJSONNames(value any, t reflect.Type) (found bool) {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	list, _ := value.([]any)
+	object, _ := value.(map[string]any)
+	if len(list)+len(object) == 0 || t.Kind() == reflect.Interface || readsJSON(t) {
+		return false
+	}
+	for _, element := range list {
+		found = useJSONNames(element, elemOf(t)) || found
+	}
+	fields := jsonFieldsOf(t)
+	for key, element := range object {
+		f := cmp.Or(fields.find(key), &jsonField{name: key, typ: elemOf(t)})
+		found = useJSONNames(element, f.typ) || found
+		if _, isTaken := object[f.name]; !isTaken && !strings.EqualFold(f.name, key) {
+			object[f.name], found = element, true
+			delete(object, key)
+		}
+	}
+	return found
 }

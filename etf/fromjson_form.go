@@ -52,7 +52,7 @@ func (d *jsonDecoder) isErlangForm(term any, result reflect.Value) bool {
 	if d.hasReader && !containsPair(term, hasStringKey) {
 		return true
 	}
-	text, err := jsonText(term, d.typ)
+	text, _, err := jsonText(term, d.typ)
 	return err == nil && d.check(term, text, result) == errErlangForm
 }
 
@@ -71,7 +71,7 @@ func (d *jsonDecoder) hasOtherShape(term any, text jsontext.Value, result reflec
 		return false
 	}
 	received, object := parseObject(text), parseObject(written)
-	writesOtherKey := slices.ContainsFunc(slices.Collect(maps.Keys(object)), func(key string) bool { return received[key] == nil })
+	writesOtherKey := hasOtherKey(object, received)
 	return !d.hasKeyOfJSON(m, object) && slices.ContainsFunc(keys, func(key string) bool {
 		f, hasData := d.fieldOf(key), !isEmptyJSON(received[key])
 		if strings.EqualFold(f.jsonName, key) {
@@ -80,6 +80,42 @@ func (d *jsonDecoder) hasOtherShape(term any, text jsontext.Value, result reflec
 		// Without a sign that the field has another key, MarshalJSON may merely have omitted a value that was misread.
 		return object[key] == nil && (writesOtherKey || f.jsonName != f.goName || d.hasReader && hasData)
 	})
+}
+
+// checkPartial keeps encoding/json from bypassing etf tags and UnmarshalETF in a map that lacks keys that its result has written.
+// Such a map can come from an Erlang node as well as from an earlier version of the type, so it must mean the same for both.
+func (d *jsonDecoder) checkPartial(term any, text, written jsontext.Value, result reflect.Value) error {
+	hasMethod := func(f fieldInfo) bool { return planOf(innermost(d.typ.FieldByIndex(f.index).Type)).receive == byMethod }
+	hasRule := func(f fieldInfo) bool { return f.required || hasMethod(f) }
+	if d.info == nil || d.info.rest == nil && !slices.ContainsFunc(d.info.fields, hasRule) {
+		return nil
+	}
+	m, _ := term.(Map)
+	received, object := parseObject(text), parseObject(written)
+	if !hasOtherKey(object, received) || d.hasKeyOfJSON(m, object) {
+		return nil
+	}
+	for _, f := range d.info.fields {
+		name := string(f.name)
+		if f.required && received[name] == nil || d.info.rest != nil && hasOtherKey(received, object) {
+			return errErlangForm
+		}
+		field, err := result.FieldByIndexErr(f.index)
+		if err != nil || received[name] == nil || !hasMethod(f) {
+			continue
+		}
+		value, _ := m.Get(name)
+		usual := reflect.New(field.Type())
+		if Convert(value, usual.Interface()) != nil || !reflect.DeepEqual(usual.Elem().Interface(), field.Interface()) {
+			return valueErrorf("UnmarshalETF and encoding/json read this value differently; send atom keys").in(name)
+		}
+	}
+	return nil
+}
+
+// hasOtherKey reports whether the object a has a key that b lacks.
+func hasOtherKey(a, b map[string]jsontext.Value) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(a)), func(key string) bool { return b[key] == nil })
 }
 
 // doubtfulKeys returns the string keys that are the usual names of fields, unless encoding/json or UnmarshalJSON knows them.
