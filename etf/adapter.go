@@ -100,10 +100,7 @@ func hasJSON(t reflect.Type) bool {
 // adaptOption adapts a type such as mo.Option[T], which has the method Get() (T, bool) and no exported fields.
 func adaptOption(t reflect.Type) *adapter {
 	get, ok := t.MethodByName("Get")
-	if !ok || !returnsValueAndBool(get.Type) {
-		return nil
-	}
-	if !hasJSON(t) || hasField(t, reflect.StructField.IsExported) {
+	if !ok || !returnsValueAndBool(get.Type) || !hasJSON(t) || hasField(t, reflect.StructField.IsExported) {
 		return nil
 	}
 	elem := get.Type.Out(0)

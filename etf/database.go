@@ -104,11 +104,8 @@ func isPrintableBinary(term any) bool {
 // takesInstant reports whether the column can store a term as a time.Time. A date only takes {Y, M, D} in that way, because
 // it would drop the time of day of other terms.
 func (c column) takesInstant(term any) bool {
-	if !c.isTime {
-		return false
-	}
 	tuple, _ := term.(Tuple)
-	return c.name != "Date" || len(tuple) == 3
+	return c.isTime && (c.name != "Date" || len(tuple) == 3)
 }
 
 // scan passes a term to the Scan method of v.

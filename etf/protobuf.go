@@ -86,12 +86,9 @@ func checkExtensions(v reflect.Value) error {
 
 // adaptProtoTime converts a timestamppb.Timestamp to a time.Time, and a durationpb.Duration to a time.Duration.
 func adaptProtoTime(t reflect.Type) *adapter {
-	seconds, ok := t.FieldByName("Seconds")
-	if !ok || seconds.Type.Kind() != reflect.Int64 {
-		return nil
-	}
-	nanos, ok := t.FieldByName("Nanos")
-	if !ok || nanos.Type.Kind() != reflect.Int32 {
+	seconds, hasSeconds := t.FieldByName("Seconds")
+	nanos, hasNanos := t.FieldByName("Nanos")
+	if !hasSeconds || !hasNanos || seconds.Type.Kind() != reflect.Int64 || nanos.Type.Kind() != reflect.Int32 {
 		return nil
 	}
 	if len(seconds.Index) > 1 && t.NumField() > 1 { // the message is embedded in a struct that has other fields
@@ -258,10 +255,7 @@ func hiddenTags(message reflect.Type) map[string]reflect.StructTag {
 
 // areAccessors reports whether two methods have the signatures func() T and func(T).
 func areAccessors(get, set reflect.Type) bool {
-	if get.NumIn() != 1 || get.NumOut() != 1 {
-		return false
-	}
-	return set.NumIn() == 2 && set.In(1) == get.Out(0)
+	return get.NumIn() == 1 && get.NumOut() == 1 && set.NumIn() == 2 && set.In(1) == get.Out(0)
 }
 
 // isAbsent reports whether the field tracks its presence, and is not set in the message.

@@ -135,16 +135,8 @@ func (u parsedURI) hostAndPort() string {
 
 // hasImpliedPort reports whether the port is left out of the text. Elixir fills in the scheme's port, but Erlang doesn't.
 func (u parsedURI) hasImpliedPort() bool {
-	if u.Module != moduleURI {
-		return false
-	}
-	switch u.Port {
-	case "80":
-		return u.Scheme == "http"
-	case "443":
-		return u.Scheme == "https"
-	}
-	return u.Port == "0"
+	isDefault := u.Scheme == "http" && u.Port == "80" || u.Scheme == "https" && u.Port == "443"
+	return u.Module == moduleURI && (isDefault || u.Port == "0")
 }
 
 // text returns the text of a URI, as URI.to_string and uri_string:recompose/1 do.
