@@ -106,10 +106,10 @@ func backups(nodes []*Node) (commands []string) {
 	return commands
 }
 
-// backupLimit returns a sentence about what the backup of n lacks, followed by a space, or "" if the backup is complete.
+// backupLimit returns a sentence about what the backup of n lacks or needs, followed by a space.
 func backupLimit(n *Node) string {
 	if n.runs("rabbit") {
 		return "The backup has only definitions, so consume or shovel the messages that you need. "
 	}
-	return ""
+	return "A backup goes into Mnesia's directory, so first check that its disk has room for a copy of all tables. "
 }
