@@ -57,7 +57,7 @@ func compareLists(received, written jsontext.Value, elem reflect.Type) *ValueErr
 // compareObjects is like compareJSON for objects. In a struct, a key without a field only counts if the method may have written a
 // field under it. Otherwise, it may be computed from the current time, or come from a browser or a newer version of the program.
 func compareObjects(received, written map[string]jsontext.Value, t reflect.Type) *ValueError {
-	fields := jsonFieldsOf(t)
+	fields := planOf(t).jsonFields()
 	for _, key := range slices.Sorted(maps.Keys(received)) {
 		value, typ := written[key], elemOf(t)
 		mayHaveKey := func(f jsonField) bool {
@@ -181,7 +181,7 @@ func useJSONNames(value any, t reflect.Type) (found bool) {
 	for _, element := range list {
 		found = useJSONNames(element, elemOf(t)) || found
 	}
-	fields := jsonFieldsOf(t)
+	fields := planOf(t).jsonFields()
 	for key, element := range object {
 		f := cmp.Or(fields.find(key), &jsonField{name: key, typ: elemOf(t)})
 		found = useJSONNames(element, f.typ) || found
