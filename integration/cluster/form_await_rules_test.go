@@ -202,7 +202,7 @@ func TestNodeCountsAsWaitingUntilItGoesOn(t *testing.T) {
 		a.Eval(t, retry+"spawn(fun() -> gonode_booter:boot(in_start, Retry) end)")
 		harness.EvalWithin(t, a, "true", "is_pid(whereis(caller))")
 		harness.Eval(t, b, "true", "{error, Reason} = gonode_booter:await(in_start, 500), gonode_events:is_gonode_failure(Reason)")
-		a.Eval(t, "caller ! go_on")
+		a.Eval(t, "gonode_events_stage ! stray, caller ! go_on")
 		harness.Eval(t, b, "ok", "gonode_booter:await(in_start, infinity)")
 		harness.EvalWithin(t, a, "went_on", stage)
 

@@ -51,7 +51,7 @@ handle_call({Stage, Instance, Application}, {Caller, _Tag}, Callers) ->
 handle_cast(_Request, Callers) -> {noreply, Callers}.
 
 %% The process that runs an application's start/2 lives on, and nothing announces that it has returned.
--spec handle_info({starting, pid(), atom()}, callers()) -> {noreply, callers()}.
+-spec handle_info(term(), callers()) -> {noreply, callers()}.
 handle_info({starting, Caller, Name} = Check, Callers) ->
     IsRunning = try
                     lists:keymember(Name, 1, application:which_applications(infinity))
@@ -62,7 +62,9 @@ handle_info({starting, Caller, Name} = Check, Callers) ->
         false -> {noreply, maps:remove(Caller, Callers)}; % the start has failed
         true when IsRunning -> {noreply, go_on(maps:take(Caller, Callers))};
         true -> erlang:send_after(?CHECK_INTERVAL, self(), Check), {noreply, Callers}
-    end.
+    end;
+handle_info(_Stray, Callers) ->
+    {noreply, Callers}.
 
 go_on({{Instance, Application}, Others}) ->
     _ = lists:keymember(Application, 2, maps:values(Others)) orelse advance(key(Application), went_on),
