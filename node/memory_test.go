@@ -20,14 +20,17 @@ func TestEachPartHasHalfOfTheMemoryUntilTheOthersHoldAQuarter(t *testing.T) {
 	s := sharesWithin(128<<20, Config{})
 	parts := []*memory.Share{s.queues, s.streams, s.connections}
 	for i, part := range parts {
-		other := parts[(i+1)%len(parts)]
+		other, third := parts[(i+1)%len(parts)], parts[(i+2)%len(parts)]
 		other.Add(32 << 20)
 		require.Equal(t, 64<<20, part.Limit())
 		other.Add(32 << 20)
 		require.Equal(t, 32<<20, part.Limit())
 		other.Add(64 << 20)
+		require.Equal(t, 32<<20, part.Limit(), "a part counts only up to its own limit")
+		third.Add(64 << 20)
 		require.Equal(t, 16<<20, part.Limit())
 		other.Add(-128 << 20)
+		third.Add(-64 << 20)
 	}
 }
 
