@@ -346,7 +346,10 @@ func TestSuggestedCommandsFixProblems(t *testing.T) {
 		harness.Eval(t, web3, "true", runs)
 
 		harness.Eval(t, web2, "true", "global:sync(), erlang:disconnect_node('web3@127.0.0.1')")
-		follow("web2 and web3 aren't connected")
+		commands := requireFinding(c, "web1", "web2 and web3 aren't connected").Run
+		reconnect, isComment := strings.CutPrefix(commands[len(commands)-1], "#")
+		require.True(t, isComment, "reconnecting can kill a process, so the user has to choose it")
+		c.Shell(reconnect).Exits(0)
 		harness.Eval(t, web2, "true", "lists:member('web3@127.0.0.1', nodes())")
 	})
 }
