@@ -60,12 +60,9 @@ func compareObjects(received, written map[string]jsontext.Value, t reflect.Type)
 	fields := planOf(t).jsonFields()
 	for _, key := range slices.Sorted(maps.Keys(received)) {
 		value, typ := written[key], elemOf(t)
-		mayHaveKey := func(f jsonField) bool {
-			return f.needsKey && (!f.isHelper || value != nil) && f.in(received) == nil && f.in(written) == nil
-		}
 		if f := fields.find(key); f != nil {
 			value, typ = f.in(written), f.typ
-		} else if t.Kind() == reflect.Struct && !slices.ContainsFunc(fields, mayHaveKey) {
+		} else if t.Kind() == reflect.Struct && !fields.mayBeUnder(key, received, written) {
 			continue
 		}
 		if e := compareJSON(received[key], value, typ); e != nil {
@@ -143,6 +140,16 @@ func (fields jsonFields) find(key string) (usual *jsonField) {
 		}
 	}
 	return usual
+}
+
+// mayBeUnder reports whether MarshalJSON may have written one of the fields under key, because neither object has the field's own key.
+func (fields jsonFields) mayBeUnder(key string, received, written map[string]jsontext.Value) bool {
+	return slices.ContainsFunc(fields, func(f jsonField) bool {
+		if f.isHelper && written[key] == nil {
+			return false
+		}
+		return f.needsKey && f.in(received) == nil && f.in(written) == nil
+	})
 }
 
 // jsonFieldsOf returns the fields of t if it is a struct, including the promoted ones.

@@ -58,59 +58,65 @@ func (d *jsonDecoder) isErlangForm(term any, result reflect.Value) bool {
 
 // hasOtherShape reports whether a term, whose JSON is text, is of another kind or has other keys than its result has written.
 // written is nil if MarshalJSON has failed.
-func (d *jsonDecoder) hasOtherShape(term any, text jsontext.Value, result reflect.Value, written jsontext.Value) bool {
-	m, isMap := term.(Map)
-	if !isMap && written == nil {
+func (d *jsonDecoder) hasOtherShape(term any, text, written jsontext.Value, result reflect.Value) bool {
+	if m, isMap := term.(Map); isMap {
+		keys := d.doubtfulKeys(m, result)
+		return len(keys) > 0 && d.hasErlangKey(m, keys, parseObject(text), parseObject(written))
+	}
+	if written == nil {
 		return !d.hasReader
 	}
-	if !isMap {
-		return isOtherKind(text, written)
-	}
-	keys := d.doubtfulKeys(m, result)
-	if len(keys) == 0 {
-		return false
-	}
-	received, object := parseObject(text), parseObject(written)
-	writesOtherKey := hasOtherKey(object, received)
-	return !d.hasKeyOfJSON(m, object) && slices.ContainsFunc(keys, func(key string) bool {
+	return isOtherKind(text, written)
+}
+
+// hasErlangKey reports whether the type can't have written one of the doubtful keys of m.
+func (d *jsonDecoder) hasErlangKey(m Map, doubtful []string, received, written map[string]jsontext.Value) bool {
+	writesOtherKey := hasOtherKey(written, received)
+	return !d.hasKeyOfJSON(m, written) && slices.ContainsFunc(doubtful, func(key string) bool {
 		f, hasData := d.fieldOf(key), !isEmptyJSON(received[key])
-		if strings.EqualFold(f.jsonName, key) {
-			return object[key] == nil && hasData && writesOtherKey
+		switch {
+		case written[key] != nil:
+			return false
+		case strings.EqualFold(f.jsonName, key): // UnmarshalJSON has left the field unset
+			return hasData && writesOtherKey
+		case d.hasReader && hasData: // UnmarshalJSON has ignored the key
+			return true
 		}
 		// Without a sign that the field has another key, MarshalJSON may merely have omitted a value that was misread.
-		return object[key] == nil && (writesOtherKey || f.jsonName != f.goName || d.hasReader && hasData)
+		return writesOtherKey || f.jsonName != f.goName
 	})
 }
 
 // checkPartial keeps encoding/json from bypassing etf tags and UnmarshalETF in a map that lacks keys that its result has written.
 // Such a map can come from an Erlang node as well as from an earlier version of the type, so it must mean the same for both.
-func (d *jsonDecoder) checkPartial(term any, text, written jsontext.Value, result reflect.Value) error {
-	hasMethod := func(f fieldInfo) bool { return planOf(innermost(d.typ.FieldByIndex(f.index).Type)).receive == byMethod }
-	hasRule := func(f fieldInfo) bool { return f.required || hasMethod(f) }
-	if d.info == nil || d.info.rest == nil && !slices.ContainsFunc(d.info.fields, hasRule) {
+func (d *jsonDecoder) checkPartial(m Map, received, written map[string]jsontext.Value, result reflect.Value) error {
+	if !hasOtherKey(written, received) || d.hasKeyOfJSON(m, written) {
 		return nil
 	}
-	m, _ := term.(Map)
-	received, object := parseObject(text), parseObject(written)
-	if !hasOtherKey(object, received) || d.hasKeyOfJSON(m, object) {
-		return nil
+	isMissing := func(f fieldInfo) bool { return f.required && received[string(f.name)] == nil }
+	fillsRest := d.info.rest != nil && hasOtherKey(received, written)
+	if fillsRest || slices.ContainsFunc(d.info.fields, isMissing) {
+		return errErlangForm
 	}
 	for _, f := range d.info.fields {
-		name := string(f.name)
-		if f.required && received[name] == nil || d.info.rest != nil && hasOtherKey(received, object) {
-			return errErlangForm
-		}
 		field, err := result.FieldByIndexErr(f.index)
-		if err != nil || received[name] == nil || !hasMethod(f) {
-			continue
-		}
-		value, _ := m.Get(name)
-		usual := reflect.New(field.Type())
-		if Convert(value, usual.Interface()) != nil || !reflect.DeepEqual(usual.Elem().Interface(), field.Interface()) {
-			return valueErrorf("UnmarshalETF and encoding/json read this value differently; send atom keys").in(name)
+		value, isReceived := m.Get(string(f.name))
+		if err == nil && isReceived && d.hasMethod(f) && !decodesTo(value, field) {
+			return valueErrorf("UnmarshalETF and encoding/json read this value differently; send atom keys").in(string(f.name))
 		}
 	}
 	return nil
+}
+
+// hasMethod reports whether a field, or the values in it, are usually decoded by UnmarshalETF.
+func (d *jsonDecoder) hasMethod(f fieldInfo) bool {
+	return planOf(innermost(d.typ.FieldByIndex(f.index).Type)).receive == byMethod
+}
+
+// decodesTo reports whether decoding a term as usual results in want.
+func decodesTo(term any, want reflect.Value) bool {
+	got := reflect.New(want.Type())
+	return Convert(term, got.Interface()) == nil && reflect.DeepEqual(got.Elem().Interface(), want.Interface())
 }
 
 // hasOtherKey reports whether the object a has a key that b lacks.
