@@ -60,11 +60,7 @@ func changesetText(changeset any) string {
 	if text.Len() == 0 {
 		return "invalid changeset"
 	}
-	all := "invalid changeset:" + text.String()[1:]
-	if len(all) > maxErrorText {
-		return strings.ToValidUTF8(all[:maxErrorText], "") + "..."
-	}
-	return all
+	return truncate("invalid changeset:"+text.String()[1:], maxErrorText)
 }
 
 // eachFieldError calls f for the errors of a changeset, including those of changesets nested in its changes. It ignores

@@ -1,9 +1,6 @@
 package etf
 
-import (
-	"fmt"
-	"strings"
-)
+import "fmt"
 
 // DecodeError reports data that is not a valid term, or is a kind of term that nodes do not exchange.
 type DecodeError struct {
@@ -55,13 +52,7 @@ func (e *ValueError) in(name string) *ValueError {
 }
 
 // index formats an index or a map key as a path segment.
-func index(i any) string {
-	text := fmt.Sprint(i)
-	if len(text) > 64 {
-		text = strings.ToValidUTF8(text[:64], "") + "..."
-	}
-	return "[" + text + "]"
-}
+func index(i any) string { return "[" + truncate(fmt.Sprint(i), 64) + "]" }
 
 // Error represents the {error, Reason} result of an Erlang function, and is encoded as that tuple. Other Go errors
 // are encoded as {error, Text}. Two Errors with equal reasons match under errors.Is, so callers can compare an error

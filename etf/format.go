@@ -26,15 +26,9 @@ func Format(term any) string { return FormatLimit(term, math.MaxInt) }
 
 // FormatLimit is like [Format], but truncates the text to about limit bytes and appends "...". Use it for logging.
 func FormatLimit(term any, limit int) string {
-	p := printer{max: max(limit, 0)}
+	p := printer{output{max: max(limit, 0), comma: ","}}
 	p.term(term, maxDepth)
-	if !p.full() {
-		return string(p.buf)
-	}
-	for p.max > 0 && !utf8.RuneStart(p.buf[p.max]) {
-		p.max--
-	}
-	return string(p.buf[:p.max]) + "..."
+	return truncate(string(p.buf), p.max)
 }
 
 // String returns the term in Erlang syntax; see [Format].
@@ -48,19 +42,50 @@ func (f Fun) String() string          { return Format(f) }
 func (x Export) String() string       { return Format(x) }
 func (r Record) String() string       { return Format(r) }
 
-// printer appends text to buf. It stops soon after writing max bytes.
-type printer struct {
-	buf []byte
-	max int
+// output collects the text of a printer, which stops soon after writing max bytes.
+type output struct {
+	buf   []byte
+	max   int
+	comma string
 }
 
-func (p *printer) full() bool { return len(p.buf) > p.max }
+func (o *output) full() bool { return len(o.buf) > o.max }
 
-func (p *printer) text(s ...string) {
+func (o *output) text(s ...string) {
 	for _, s := range s {
-		p.buf = append(p.buf, s...)
+		o.buf = append(o.buf, s...)
 	}
 }
+
+// each prints n elements with commas between them, stopping once the output is full.
+func (o *output) each(n int, element func(i int)) {
+	for i := 0; i < n && !o.full(); i++ {
+		if i > 0 {
+			o.text(o.comma)
+		}
+		element(i)
+	}
+}
+
+// truncate cuts a text that has more than limit bytes between two characters, and appends "...".
+func truncate(text string, limit int) string {
+	if len(text) <= limit {
+		return text
+	}
+	return strings.ToValidUTF8(text[:limit], "") + "..."
+}
+
+// termOrError converts a Go value to a term. If that fails, it prints the error instead.
+func (o *output) termOrError(value any) (term any, ok bool) {
+	err := Convert(value, &term)
+	if err != nil {
+		o.text("#Error<", err.Error(), ">")
+	}
+	return term, err == nil
+}
+
+// printer formats terms in Erlang syntax.
+type printer struct{ output }
 
 func (p *printer) number(v uint64) { p.buf = strconv.AppendUint(p.buf, v, 10) }
 
@@ -87,15 +112,11 @@ func (p *printer) term(term any, depth int) {
 	case BitString:
 		p.bits(v)
 	case Tuple:
-		p.text("{")
-		p.elements(v, depth)
-		p.text("}")
+		p.all("{", v, "}", depth)
 	case List:
 		p.list(v, depth)
 	case ImproperList:
-		p.text("[")
-		p.elements(v.Elems, depth)
-		p.text("|")
+		p.all("[", v.Elems, "|", depth)
 		p.term(v.Tail, depth-1)
 		p.text("]")
 	case Map:
@@ -125,27 +146,16 @@ func (p *printer) other(term any, depth int) {
 	case Record:
 		p.record(v, depth)
 	default:
-		var converted any
-		if err := Convert(term, &converted); err != nil {
-			p.text("#Error<", err.Error(), ">")
-			return
+		if converted, ok := p.termOrError(term); ok {
+			p.term(converted, depth)
 		}
-		p.term(converted, depth)
 	}
 }
 
-func (p *printer) elements(elems []any, depth int) {
-	p.each(len(elems), func(i int) { p.term(elems[i], depth-1) })
-}
-
-// each prints n elements with commas between them, stopping once the output is full.
-func (p *printer) each(n int, element func(i int)) {
-	for i := 0; i < n && !p.full(); i++ {
-		if i > 0 {
-			p.text(",")
-		}
-		element(i)
-	}
+func (p *printer) all(start string, terms []any, end string, depth int) {
+	p.text(start)
+	p.each(len(terms), func(i int) { p.term(terms[i], depth-1) })
+	p.text(end)
 }
 
 func (p *printer) list(l List, depth int) {
@@ -160,9 +170,7 @@ func (p *printer) list(l List, depth int) {
 		p.text(`"`)
 		return
 	}
-	p.text("[")
-	p.elements(l, depth)
-	p.text("]")
+	p.all("[", l, "]", depth)
 }
 
 func (p *printer) mapTerm(m Map, depth int) {

@@ -16,24 +16,16 @@ import (
 // FormatElixir returns term on one line, as IEx would print it, with map keys sorted. Go values are printed as other
 // nodes would receive them. Text longer than about limit bytes is truncated and ends in "...".
 func FormatElixir(term any, limit int) string {
-	p := elixirPrinter{max: max(limit, 0)}
+	p := elixirPrinter{output{max: max(limit, 0), comma: ", "}}
 	p.term(term, maxElixirDepth)
-	if p.full() {
-		return strings.ToValidUTF8(p.String()[:p.max], "") + "..."
-	}
-	return p.String()
+	return truncate(string(p.buf), p.max)
 }
 
 // maxElixirDepth limits the levels of nesting that are printed.
 const maxElixirDepth = 1000
 
-// elixirPrinter formats terms in Elixir syntax. It stops soon after writing max bytes.
-type elixirPrinter struct {
-	strings.Builder
-	max int
-}
-
-func (p *elixirPrinter) full() bool { return p.Len() > p.max }
+// elixirPrinter formats terms in Elixir syntax.
+type elixirPrinter struct{ output }
 
 // head cuts b to slightly more than p.max bytes. The extra bytes ensure that p.full still detects the truncation.
 func (p *elixirPrinter) head(b []byte) []byte {
@@ -41,12 +33,6 @@ func (p *elixirPrinter) head(b []byte) []byte {
 		return b[:p.max+utf8.UTFMax]
 	}
 	return b
-}
-
-func (p *elixirPrinter) text(parts ...string) {
-	for _, s := range parts {
-		p.WriteString(s)
-	}
 }
 
 func (p *elixirPrinter) term(term any, depth int) {
@@ -82,12 +68,9 @@ func (p *elixirPrinter) term(term any, depth int) {
 	case *big.Int, BitString, Port, Fun, Export, Record:
 		p.text(FormatLimit(v, p.max))
 	default:
-		var converted any
-		if err := Convert(term, &converted); err != nil {
-			p.text("#Error<", err.Error(), ">")
-			return
+		if converted, ok := p.termOrError(term); ok {
+			p.term(converted, depth)
 		}
-		p.term(converted, depth)
 	}
 }
 
@@ -95,16 +78,6 @@ func (p *elixirPrinter) all(start string, terms []any, end string, depth int) {
 	p.text(start)
 	p.each(len(terms), func(i int) { p.term(terms[i], depth-1) })
 	p.text(end)
-}
-
-// each prints n elements with commas between them, stopping once the output is full.
-func (p *elixirPrinter) each(n int, element func(i int)) {
-	for i := 0; i < n && !p.full(); i++ {
-		if i > 0 {
-			p.text(", ")
-		}
-		element(i)
-	}
 }
 
 // bareElixirAtom matches atoms that need no quotes.
@@ -179,9 +152,9 @@ type printedPair struct {
 func (p *elixirPrinter) sorted(m Map, depth int) []printedPair {
 	pairs := make([]printedPair, len(m))
 	for i, pair := range m {
-		key := elixirPrinter{max: p.max}
+		key := elixirPrinter{output{max: p.max, comma: p.comma}}
 		key.term(pair.Key, depth-1)
-		pairs[i] = printedPair{pair, key.String()}
+		pairs[i] = printedPair{pair, string(key.buf)}
 	}
 	slices.SortStableFunc(pairs, func(a, b printedPair) int { return cmp.Compare(a.text, b.text) })
 	return pairs

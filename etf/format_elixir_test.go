@@ -30,10 +30,10 @@ func TestFormatElixirStopsAtLimit(t *testing.T) {
 	} {
 		whole := FormatElixir(term, math.MaxInt)
 		for _, max := range []int{5, 80, 81} {
-			p := elixirPrinter{max: max}
+			p := elixirPrinter{output{max: max, comma: ", "}}
 			p.term(term, maxElixirDepth)
-			require.Less(t, p.Len(), 1000, name)
-			require.Equal(t, whole[:max], p.String()[:max], name)
+			require.Less(t, len(p.buf), 1000, name)
+			require.Equal(t, whole[:max], string(p.buf)[:max], name)
 		}
 	}
 	require.Equal(t, "#Integer<1000001 bits>", FormatElixir(new(big.Int).Lsh(big.NewInt(1), 1_000_000), 80))

@@ -26,7 +26,7 @@ func Keyword(keysAndValues ...any) List {
 		case Atom:
 			list = append(list, Tuple{key, keysAndValues[i+1]})
 		default:
-			return append(list, invalidKeyword(fmt.Sprintf("a key must be a string or a Atom, not %T", key)))
+			return append(list, invalidKeyword(fmt.Sprintf("a key must be a string or an etf.Atom, not %T", key)))
 		}
 	}
 	return list
