@@ -67,7 +67,7 @@ func TestNodeEventsAppearOnceOnSharedTerminal(t *testing.T) {
 		up, down       bool // whether the log should contain "node up" and "node down"
 	}{
 		{name: "terminal", stdout: true, stderr: true},
-		{name: "waiting for members", stdout: true, stderr: true, flags: "--wait forever --min-members 1", up: true},
+		{name: "waiting for members", stdout: true, stderr: true, flags: "--wait forever --min-members 2"},
 		{name: "debug level", stdout: true, stderr: true, flags: "--log-level debug", up: true, down: true},
 		{name: "output without up and down", stdout: true, stderr: true, flags: "-o name", up: true, down: true},
 		{name: "redirected log", stdout: true, up: true, down: true},
@@ -107,6 +107,7 @@ func TestNodeEventsAppearOnceInSharedFile(t *testing.T) {
 	const printed = `^\S+Z node up   peer@127.0.0.1\n\S+Z node down peer@127.0.0.1 connection_closed\n$`
 	for _, tt := range []struct{ name, flags, want string }{
 		{"default", "", printed},
+		{"waiting for members", "--wait forever --min-members 2", printed},
 		{"quiet log", "--log-level warn", printed},
 		{"JSON log", "--log-format json", `^{.*"msg":"node up".*\n{.*"msg":"node down".*\n$`},
 		{"text log", "--log-format text", `^time=.*msg="node up".*\ntime=.*msg="node down".*\n$`},
