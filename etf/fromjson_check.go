@@ -29,6 +29,8 @@ func compareJSON(received, written jsontext.Value, t reflect.Type) *ValueError {
 		return nil
 	case isEmptyJSON(received) && isEmptyJSON(written): // as with omitempty
 		return nil
+	case written == nil && t.Kind() <= reflect.Float64 && isEmptyJSON(bytes.Trim(received, `"`)): // the same with the option string
+		return nil
 	case kind == '{' && (written.Kind() == '{' || written == nil):
 		return compareObjects(parseObject(received), parseObject(written), t)
 	case written != nil && hasOwnJSON(t) && isOtherKind(received, written): // as when Elixir sends the number of an enum
@@ -161,6 +163,9 @@ func jsonFieldsOf(t reflect.Type) (fields jsonFields) {
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		usualName, _, _ := strings.Cut(f.Tag.Get("etf"), ",")
 		usualName = cmp.Or(usualName, snakeCase(f.Name))
+		if len(f.Index) > 1 && t.Field(f.Index[0]).Tag.Get("json") == "-" {
+			name = "-"
+		}
 		switch {
 		case f.Name == "_", isLock(t.Field(f.Index[0]).Type), f.Anonymous && name == "" && structOf(f.Type) != nil:
 		case name == "-", !f.IsExported():

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -17,24 +18,36 @@ import (
 // errErlangForm means that a term isn't JSON.
 var errErlangForm = errors.New("not JSON")
 
-// hasErlangValues reports whether the kinds of values and keys in a term show that it isn't JSON. nil counts as such.
-func (d *jsonDecoder) hasErlangValues(term any) bool {
+// isErlangTerm reports whether the kinds of values and keys in a term show that it isn't JSON. nil counts as such.
+func (d *jsonDecoder) isErlangTerm(term any) bool {
 	if d.typ == rawJSONType {
 		return isNull(term) || isJSONText(term)
 	}
-	switch term := term.(type) {
+	if !containsPair(term, hasStringKey) {
+		_, isMap := term.(Map)
+		needsRules := d.hasRules && !d.hasReader
+		return isMap || isNull(term) || needsRules || d.hasErlangValue(term)
+	}
+	m, _ := term.(Map)
+	holdsErlangMap := func(p Pair) bool { return d.fieldOf(plainKey(p.Key)) != nil && containsPair(p.Value, hasAtomKey) }
+	return slices.ContainsFunc(m, holdsErlangMap) && !d.hasKeyOfJSON(m, nil)
+}
+
+// hasErlangValue reports whether a term contains a value that JSON lacks. An UnmarshalJSON method gets atoms as strings.
+func (d *jsonDecoder) hasErlangValue(term any) bool {
+	switch value := term.(type) {
+	case Atom:
+		return !d.hasReader && !isNull(term) && term != atomTrue && term != atomFalse
 	case []byte:
-		return !utf8.Valid(term)
+		return !utf8.Valid(value) || isRawBytes(string(value), d.typ)
 	case Tuple:
 		return true
 	case List:
-		isErlangElement := func(element any) bool { return !isNull(element) && d.hasErlangValues(element) }
-		return !containsPair(term, hasStringKey) && slices.ContainsFunc(term, isErlangElement)
+		return slices.ContainsFunc(value, d.hasErlangValue)
 	case Map:
-		hasErlangValue := func(p Pair) bool { return d.fieldOf(plainKey(p.Key)) != nil && containsPair(p.Value, hasAtomKey) }
-		return !slices.ContainsFunc(term, hasStringKey) || slices.ContainsFunc(term, hasErlangValue) && !d.hasKeyOfJSON(term, nil)
+		return slices.ContainsFunc(value, func(p Pair) bool { return !hasStringKey(p) || d.hasErlangValue(p.Value) })
 	}
-	return isNull(term)
+	return false
 }
 
 // isJSONText reports whether a term is the text of a JSON object or array, as a binary or as iodata.
@@ -47,93 +60,95 @@ func isJSONText(term any) bool {
 	return kind == '{' || kind == '['
 }
 
-// isErlangForm reports whether a term that has failed as JSON was right to be decoded as usual into result.
-func (d *jsonDecoder) isErlangForm(term any, result reflect.Value) bool {
-	if d.hasReader && !containsPair(term, hasStringKey) {
-		return true
-	}
-	text, _, err := jsonText(term, d.typ)
-	return err == nil && d.check(term, text, result) == errErlangForm
+// isErlangForm reports whether a term that has failed as JSON is to be decoded as usual.
+func (in *jsonInput) isErlangForm() bool {
+	written, err := in.tryUsual()
+	return err == nil && (in.hasReader && !containsPair(in.term, hasStringKey) || in.hasOtherShape(written))
 }
 
-// hasOtherShape reports whether a term, whose JSON is text, is of another kind or has other keys than its result has written.
-// written is nil if MarshalJSON has failed.
-func (d *jsonDecoder) hasOtherShape(term any, text, written jsontext.Value, result reflect.Value) bool {
-	if m, isMap := term.(Map); isMap {
-		keys := d.doubtfulKeys(m, result)
-		return len(keys) > 0 && d.hasErlangKey(m, keys, parseObject(text), parseObject(written))
+// tryUsual decodes the term as usual into a new value. It returns the JSON of that value, or nil if MarshalJSON fails.
+func (in *jsonInput) tryUsual() (written jsontext.Value, err error) {
+	r, result := in.start, reflect.New(in.typ).Elem()
+	if err = in.usual(&r, result); err == nil {
+		written, _ = marshalJSON(result)
+	}
+	return written, err
+}
+
+// hasOtherShape reports whether the term is of another kind or has other keys than its result has written. written is nil if
+// MarshalJSON has failed.
+func (in *jsonInput) hasOtherShape(written jsontext.Value) bool {
+	if m, isMap := in.term.(Map); isMap {
+		return in.hasErlangKey(m, written) || in.hasErlangValue(m) && in.isPartial(written)
 	}
 	if written == nil {
-		return !d.hasReader
+		return !in.hasReader
 	}
-	return isOtherKind(text, written)
+	return isOtherKind(in.text, written)
 }
 
-// hasErlangKey reports whether the type can't have written one of the doubtful keys of m.
-func (d *jsonDecoder) hasErlangKey(m Map, doubtful []string, received, written map[string]jsontext.Value) bool {
-	writesOtherKey := hasOtherKey(written, received)
-	return !d.hasKeyOfJSON(m, written) && slices.ContainsFunc(doubtful, func(key string) bool {
-		f, hasData := d.fieldOf(key), !isEmptyJSON(received[key])
-		switch {
-		case written[key] != nil:
+// hasErlangKey reports whether m has the usual name of a field as a key, although the type doesn't write that key.
+func (in *jsonInput) hasErlangKey(m Map, written jsontext.Value) bool {
+	isDoubtful := func(p Pair) bool {
+		f := in.fieldOf(plainKey(p.Key))
+		return f != nil && !strings.EqualFold(f.jsonName, plainKey(p.Key))
+	}
+	if !slices.ContainsFunc(m, isDoubtful) {
+		return false
+	}
+	received, object := parseObject(in.text), parseObject(written)
+	writesOtherKey := hasOtherKey(object, received)
+	return !in.hasKeyOfJSON(m, object) && slices.ContainsFunc(m, func(p Pair) bool {
+		key := plainKey(p.Key)
+		if !isDoubtful(p) || object[key] != nil {
 			return false
-		case strings.EqualFold(f.jsonName, key): // UnmarshalJSON has left the field unset
-			return hasData && writesOtherKey
-		case d.hasReader && hasData: // UnmarshalJSON has ignored the key
-			return true
 		}
 		// Without a sign that the field has another key, MarshalJSON may merely have omitted a value that was misread.
-		return writesOtherKey || f.jsonName != f.goName
+		f := in.fieldOf(key)
+		isRenamed := f.jsonName != f.goName && !f.notInJSON
+		isIgnoredByReader := in.hasReader && !isEmptyJSON(received[key])
+		return writesOtherKey || isRenamed || isIgnoredByReader
 	})
 }
 
-// checkPartial keeps encoding/json from bypassing etf tags and UnmarshalETF in a map that lacks keys that its result has written.
-// Such a map can come from an Erlang node as well as from an earlier version of the type, so it must mean the same for both.
-func (d *jsonDecoder) checkPartial(m Map, received, written map[string]jsontext.Value, result reflect.Value) error {
-	if !hasOtherKey(written, received) || d.hasKeyOfJSON(m, written) {
-		return nil
+// isPartial reports whether the term is a map that lacks some of the written keys, and has no key that only JSON can have. Such a
+// map can come from an Erlang node as well as from an earlier version of the type.
+func (in *jsonInput) isPartial(written jsontext.Value) bool {
+	m, _ := in.term.(Map)
+	if !slices.ContainsFunc(m, func(p Pair) bool { return in.fieldOf(plainKey(p.Key)) != nil }) {
+		return false
 	}
-	isMissing := func(f fieldInfo) bool { return f.required && received[string(f.name)] == nil }
-	fillsRest := d.info.rest != nil && hasOtherKey(received, written)
-	if fillsRest || slices.ContainsFunc(d.info.fields, isMissing) {
-		return errErlangForm
-	}
-	for _, f := range d.info.fields {
-		field, err := result.FieldByIndexErr(f.index)
-		value, isReceived := m.Get(string(f.name))
-		if err == nil && isReceived && d.hasMethod(f) && !decodesTo(value, field) {
-			return valueErrorf("UnmarshalETF and encoding/json read this value differently; send atom keys").in(string(f.name))
-		}
-	}
-	return nil
+	object := parseObject(written)
+	return hasOtherKey(object, parseObject(in.text)) && !in.hasKeyOfJSON(m, object)
 }
 
-// hasMethod reports whether a field, or the values in it, are usually decoded by UnmarshalETF.
-func (d *jsonDecoder) hasMethod(f fieldInfo) bool {
-	return planOf(innermost(d.typ.FieldByIndex(f.index).Type)).receive == byMethod
+// checkRules keeps encoding/json from bypassing tags and UnmarshalETF in a partial map. That map is decoded as usual, provided
+// that this changes none of its values.
+func (in *jsonInput) checkRules() error {
+	written, err := in.tryUsual()
+	if err != nil {
+		return errErlangForm // which repeats the error
+	}
+	if e := compareObjects(parseObject(in.text), parseObject(written), in.typ); e != nil {
+		e.What = "this value has another meaning as JSON, and the map may be either; send atom keys, or all keys of the JSON"
+		return e
+	}
+	return errErlangForm
 }
 
-// decodesTo reports whether decoding a term as usual results in want.
-func decodesTo(term any, want reflect.Value) bool {
-	got := reflect.New(want.Type())
-	return Convert(term, got.Interface()) == nil && reflect.DeepEqual(got.Elem().Interface(), want.Interface())
+var ruleOption = regexp.MustCompile(`,(required|rest|strict)\b`)
+
+// hasRules reports whether t, or a type in it, has a tag option or an UnmarshalETF method that encoding/json would ignore.
+func hasRules(t reflect.Type) bool {
+	hasMethod := func(t reflect.Type) bool { return implements(innermost(t), unmarshalerType) }
+	isDecoded := func(_ reflect.Type, f reflect.StructField) bool { return isVisibleToJSON(f) && !isOmitted(f) }
+	isRule := func(f reflect.StructField) bool { return ruleOption.MatchString(f.Tag.Get("etf")) || hasMethod(f.Type) }
+	return hasMethod(t) || findField(t, isDecoded, isRule) != ""
 }
 
 // hasOtherKey reports whether the object a has a key that b lacks.
 func hasOtherKey(a, b map[string]jsontext.Value) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Keys(a)), func(key string) bool { return b[key] == nil })
-}
-
-// doubtfulKeys returns the string keys that are the usual names of fields, unless encoding/json or UnmarshalJSON knows them.
-func (d *jsonDecoder) doubtfulKeys(term any, result reflect.Value) (keys []string) {
-	m, _ := term.(Map)
-	for _, p := range m {
-		key := plainKey(p.Key)
-		if f := d.fieldOf(key); f != nil && (!strings.EqualFold(f.jsonName, key) || d.hasReader && !isSet(result, f.index)) {
-			keys = append(keys, key)
-		}
-	}
-	return keys
 }
 
 // hasKeyOfJSON reports whether m has a key that is no usual name, but is in a json tag or among the written keys.
