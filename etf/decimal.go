@@ -1,6 +1,7 @@
 package etf
 
 import (
+	"fmt"
 	"math"
 	"math/big"
 	"reflect"
@@ -164,10 +165,7 @@ func scientific(digits string, exp int) string {
 	if len(digits) > 1 {
 		digits = digits[:1] + "." + digits[1:]
 	}
-	if exp > 0 {
-		return digits + "E+" + strconv.Itoa(exponent)
-	}
-	return digits + "E" + strconv.Itoa(exponent)
+	return fmt.Sprintf("%sE%+d", digits, exponent)
 }
 
 // decimalSyntax matches what Decimal.parse accepts.

@@ -93,20 +93,17 @@ func (p *elixirPrinter) atom(a Atom) {
 		p.text(string(a))
 	case isModule && elixirModule.MatchString(module):
 		p.text(module)
-	case bareElixirAtom.MatchString(string(a)):
-		p.text(":", string(a))
 	default:
-		p.text(":", quoteElixir(string(a)))
+		p.text(":", elixirAtomName(a))
 	}
 }
 
-// pairKey prints the key of a pair such as a: 1.
-func (p *elixirPrinter) pairKey(a Atom) {
+// elixirAtomName returns the name of an atom, in quotes if it needs them.
+func elixirAtomName(a Atom) string {
 	if bareElixirAtom.MatchString(string(a)) {
-		p.text(string(a), ": ")
-	} else {
-		p.text(quoteElixir(string(a)), ": ")
+		return string(a)
 	}
+	return quoteElixir(string(a))
 }
 
 func (p *elixirPrinter) list(l List, depth int) {
@@ -121,7 +118,7 @@ func (p *elixirPrinter) list(l List, depth int) {
 	p.text("[")
 	p.each(len(l), func(i int) {
 		pair := l[i].(Tuple)
-		p.pairKey(pair[0].(Atom))
+		p.text(elixirAtomName(pair[0].(Atom)), ": ")
 		p.term(pair[1], depth-1)
 	})
 	p.text("]")
@@ -171,7 +168,7 @@ func (p *elixirPrinter) mapTerm(m Map, depth int) {
 	p.text("{")
 	p.each(len(pairs), func(i int) {
 		if allAtoms {
-			p.pairKey(pairs[i].Key.(Atom))
+			p.text(elixirAtomName(pairs[i].Key.(Atom)), ": ")
 		} else {
 			p.text(pairs[i].text, " => ")
 		}

@@ -365,12 +365,7 @@ func (p *parser) quoted() []rune {
 			p.fail("no closing %s", p.token)
 		}
 		isString := p.token[0] == '"'
-		part := p.chars(p.token[1 : len(p.token)-1])
-		if chars == nil {
-			chars = part
-		} else {
-			chars = append(chars, part...)
-		}
+		chars = append(chars, p.chars(p.token[1:len(p.token)-1])...)
 		p.next()
 		if !isString || p.first() != '"' {
 			return chars
