@@ -15,8 +15,10 @@ import (
 // Go nodes send a type's JSON, while Erlang nodes send its usual form. This file tells them apart for FromJSON. A term counts as JSON
 // unless the type can't have written it. A missing key proves nothing, because an earlier version of the type may lack the field.
 
-// errErlangForm means that a term isn't JSON.
-var errErlangForm = errors.New("not JSON")
+var (
+	errErlangForm = errors.New("not JSON")
+	errPartial    = errors.New("the map may be JSON or Elixir's form; send atom keys, or all keys of the JSON")
+)
 
 // isErlangTerm reports whether the kinds of values and keys in a term show that it isn't JSON. nil counts as such.
 func (d *jsonDecoder) isErlangTerm(term any) bool {
@@ -60,19 +62,15 @@ func isJSONText(term any) bool {
 	return kind == '{' || kind == '['
 }
 
-// isErlangForm reports whether a term that has failed as JSON is to be decoded as usual.
-func (in *jsonInput) isErlangForm() bool {
-	written, err := in.tryUsual()
-	return err == nil && (in.hasReader && !containsPair(in.term, hasStringKey) || in.hasOtherShape(written))
-}
-
-// tryUsual decodes the term as usual into a new value. It returns the JSON of that value, or nil if MarshalJSON fails.
-func (in *jsonInput) tryUsual() (written jsontext.Value, err error) {
-	r, result := in.start, reflect.New(in.typ).Elem()
-	if err = in.usual(&r, result); err == nil {
-		written, _ = marshalJSON(result)
+// checkErlangForm returns an error unless a term that has failed as JSON was right to be decoded as usual into result.
+func (in *jsonInput) checkErlangForm(result reflect.Value) error {
+	if in.hasReader && !containsPair(in.term, hasStringKey) {
+		return nil
 	}
-	return written, err
+	if written, _ := marshalJSON(result); in.hasOtherShape(written) {
+		return nil
+	}
+	return errors.New("the term is JSON")
 }
 
 // hasOtherShape reports whether the term is of another kind or has other keys than its result has written. written is nil if
@@ -111,6 +109,18 @@ func (in *jsonInput) hasErlangKey(m Map, written jsontext.Value) bool {
 	})
 }
 
+// hasClearKeys reports whether the string keys of a term show that it is JSON, so that the result needn't be written to find out.
+func (in *jsonInput) hasClearKeys(result reflect.Value) bool {
+	m, isMap := in.term.(Map)
+	if !isMap || in.info == nil || in.hasKeyOfJSON(m, nil) {
+		return true
+	}
+	return !slices.ContainsFunc(in.info.fields, func(f fieldInfo) bool {
+		hasKey := slices.ContainsFunc(m, func(p Pair) bool { return strings.EqualFold(plainKey(p.Key), f.jsonName) })
+		return !hasKey || !isSet(result, f.index)
+	})
+}
+
 // isPartial reports whether the term is a map that lacks some of the written keys, and has no key that only JSON can have. Such a
 // map can come from an Erlang node as well as from an earlier version of the type.
 func (in *jsonInput) isPartial(written jsontext.Value) bool {
@@ -122,18 +132,14 @@ func (in *jsonInput) isPartial(written jsontext.Value) bool {
 	return hasOtherKey(object, parseObject(in.text)) && !in.hasKeyOfJSON(m, object)
 }
 
-// checkRules keeps encoding/json from bypassing tags and UnmarshalETF in a partial map. That map is decoded as usual, provided
-// that this changes none of its values.
-func (in *jsonInput) checkRules() error {
-	written, err := in.tryUsual()
-	if err != nil {
-		return errErlangForm // which repeats the error
-	}
+// checkSameMeaning returns an error if decoding a partial map as usual into result has changed one of its values.
+func (in *jsonInput) checkSameMeaning(result reflect.Value) error {
+	written, _ := marshalJSON(result)
 	if e := compareObjects(parseObject(in.text), parseObject(written), in.typ); e != nil {
-		e.What = "this value has another meaning as JSON, and the map may be either; send atom keys, or all keys of the JSON"
+		e.What, e.Err = "this value has another meaning as JSON", errPartial
 		return e
 	}
-	return errErlangForm
+	return nil
 }
 
 var ruleOption = regexp.MustCompile(`,(required|rest|strict)\b`)

@@ -281,12 +281,7 @@ func (p *parser) atom() Atom {
 }
 
 // startsVariable reports whether c is an underscore or an uppercase letter of Latin-1.
-func startsVariable(c rune) bool {
-	if c == '_' {
-		return true
-	}
-	return c <= unicode.MaxLatin1 && unicode.IsUpper(c)
-}
+func startsVariable(c rune) bool { return c == '_' || c <= unicode.MaxLatin1 && unicode.IsUpper(c) }
 
 // export reads Module:Function/Arity.
 func (p *parser) export() any {

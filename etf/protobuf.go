@@ -62,16 +62,6 @@ func protoTag(f reflect.StructField) reflect.StructTag {
 	return reflect.StructTag(`protobuf:"name=` + protoName(f) + `"`)
 }
 
-// addProtoNames lets each generated field also match its name in the .proto file.
-func (info *structInfo) addProtoNames() {
-	info.protoNames = make(map[string]int)
-	for i, f := range info.fields {
-		if f.protoName != "" {
-			info.protoNames[f.protoName] = i
-		}
-	}
-}
-
 // checkExtensions returns an error if v is or embeds a message with protobuf extensions, which can't be encoded as map keys.
 func checkExtensions(v reflect.Value) error {
 	field, ok := v.Type().FieldByName("extensionFields")
