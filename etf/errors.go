@@ -111,8 +111,11 @@ func (t *okTarget) store(r *Reader) error {
 		return nil
 	case tag == atomOK && !isTuple:
 		return nil
+	case tag == atomOK && size == 2 && t.value == nil:
+		r.Term()
+		return nil
 	case tag == atomOK && size == 2:
-		return t.storeValue(r)
+		return r.store(t.value)
 	case tag == atomError && !isTuple:
 		return &Error{Reason: tag}
 	case tag == atomError && size == 2:
@@ -125,13 +128,4 @@ func (t *okTarget) store(r *Reader) error {
 		}
 	}
 	return valueErrorf("expected {ok, Value} or {error, Reason}, not %s", FormatLimit(r.reread(at), 80))
-}
-
-// storeValue stores or discards the Value of {ok, Value}.
-func (t *okTarget) storeValue(r *Reader) error {
-	if t.value == nil {
-		r.Term()
-		return nil
-	}
-	return r.store(t.value)
 }

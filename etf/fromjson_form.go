@@ -1,10 +1,10 @@
 package etf
 
 import (
+	"cmp"
 	"encoding/json"
 	"encoding/json/jsontext"
 	"errors"
-	"maps"
 	"reflect"
 	"regexp"
 	"slices"
@@ -64,10 +64,13 @@ func isJSONText(term any) bool {
 
 // checkErlangForm returns an error unless a term that has failed as JSON was right to be decoded as usual into result.
 func (in *jsonInput) checkErlangForm(result reflect.Value) error {
-	if in.hasReader && !containsPair(in.term, hasStringKey) {
+	written, _ := marshalJSON(result)
+	if in.hasOtherShape(written) {
 		return nil
 	}
-	if written, _ := marshalJSON(result); in.hasOtherShape(written) {
+	// encoding/json can't read a type that embeds sql.NullString, for example, although its JSON is its usual form.
+	isSame := compareJSON(in.text, written, cmp.Or(planOf(in.typ).inner, in.typ)) == nil
+	if !containsPair(in.term, hasStringKey) && (in.hasReader || isSame) {
 		return nil
 	}
 	return errors.New("the term is JSON")
@@ -77,7 +80,7 @@ func (in *jsonInput) checkErlangForm(result reflect.Value) error {
 // MarshalJSON has failed.
 func (in *jsonInput) hasOtherShape(written jsontext.Value) bool {
 	if m, isMap := in.term.(Map); isMap {
-		return in.hasErlangKey(m, written) || in.hasErlangValue(m) && in.isPartial(written)
+		return in.hasErlangKey(m, written) || slices.ContainsFunc(m, in.holdsErlangForm) && in.isPartial(written)
 	}
 	if written == nil {
 		return !in.hasReader
@@ -85,27 +88,39 @@ func (in *jsonInput) hasOtherShape(written jsontext.Value) bool {
 	return isOtherKind(in.text, written)
 }
 
+// holdsErlangForm reports whether the value of p has what JSON lacks, or usual names that an UnmarshalJSON method would ignore.
+func (d *jsonDecoder) holdsErlangForm(p Pair) bool {
+	if f := d.fieldOf(plainKey(p.Key)); f != nil && d.hasReader {
+		if value, _ := Plain(p.Value); useJSONNames(value, d.typ.FieldByIndex(f.index).Type) {
+			return true
+		}
+	}
+	return d.hasErlangValue(p.Value)
+}
+
 // hasErlangKey reports whether m has the usual name of a field as a key, although the type doesn't write that key.
 func (in *jsonInput) hasErlangKey(m Map, written jsontext.Value) bool {
 	isDoubtful := func(p Pair) bool {
 		f := in.fieldOf(plainKey(p.Key))
-		return f != nil && !strings.EqualFold(f.jsonName, plainKey(p.Key))
+		return f != nil && (in.hasReader || !strings.EqualFold(f.jsonName, plainKey(p.Key)))
 	}
 	if !slices.ContainsFunc(m, isDoubtful) {
 		return false
 	}
 	received, object := parseObject(in.text), parseObject(written)
-	writesOtherKey := hasOtherKey(object, received)
+	writesOtherKey := in.lacksKey(received, object)
 	return !in.hasKeyOfJSON(m, object) && slices.ContainsFunc(m, func(p Pair) bool {
 		key := plainKey(p.Key)
 		if !isDoubtful(p) || object[key] != nil {
 			return false
 		}
+		f, hasData := in.fieldOf(key), !isEmptyJSON(received[key])
+		if strings.EqualFold(f.jsonName, key) { // UnmarshalJSON may have other keys than the tags say
+			return hasData && writesOtherKey
+		}
 		// Without a sign that the field has another key, MarshalJSON may merely have omitted a value that was misread.
-		f := in.fieldOf(key)
 		isRenamed := f.jsonName != f.goName && !f.notInJSON
-		isIgnoredByReader := in.hasReader && !isEmptyJSON(received[key])
-		return writesOtherKey || isRenamed || isIgnoredByReader
+		return writesOtherKey || isRenamed || in.hasReader && hasData
 	})
 }
 
@@ -129,7 +144,7 @@ func (in *jsonInput) isPartial(written jsontext.Value) bool {
 		return false
 	}
 	object := parseObject(written)
-	return hasOtherKey(object, parseObject(in.text)) && !in.hasKeyOfJSON(m, object)
+	return in.lacksKey(parseObject(in.text), object) && !in.hasKeyOfJSON(m, object)
 }
 
 // checkSameMeaning returns an error if decoding a partial map as usual into result has changed one of its values.
@@ -152,9 +167,14 @@ func hasRules(t reflect.Type) bool {
 	return hasMethod(t) || findField(t, isDecoded, isRule) != ""
 }
 
-// hasOtherKey reports whether the object a has a key that b lacks.
-func hasOtherKey(a, b map[string]jsontext.Value) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Keys(a)), func(key string) bool { return b[key] == nil })
+// lacksKey reports whether a key was written but not received, although its tag doesn't allow it to be omitted.
+func (d *jsonDecoder) lacksKey(received, written map[string]jsontext.Value) bool {
+	for key := range written {
+		if f := planOf(d.typ).jsonFields().find(key); received[key] == nil && (f == nil || f.needsKey) {
+			return true
+		}
+	}
+	return false
 }
 
 // hasKeyOfJSON reports whether m has a key that is no usual name, but is in a json tag or among the written keys.
