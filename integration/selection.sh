@@ -50,6 +50,7 @@ slow_tests=(
   # Long stories and random faults
   ./integration/cluster:TestEndurance
   ./integration/cluster:TestGonodeEventsSurvivesRandomFaults
+  ./integration/cluster:TestMnesiaExampleSurvivesRoutineOperations
   ./integration/cluster:TestNormalDayReportsNothing
   ./integration/cluster:TestRecommendedSetUpsPageOnlyForCrash
   ./integration/cluster:TestSubscribersKeepCorrectNodeListUnderChurn
@@ -79,7 +80,9 @@ slow_tests=(
   ./integration/cluster:TestAlertsFireOncePerCause
   ./integration/docs:TestStepsInTestingDocWork
   ./integration/docs:TestSubscriberExamplesSurviveGoNodeRestart
+  ./integration/inspect:TestSplitWithSideOfOnlyLateJoinersIsRepaired
   ./integration/page:TestLayoutFitsAllClusterAndScreenSizes
   ./integration/run:TestElixirAppCopesWithMisbehavingGoProgram
+  ./integration/run:TestRebar3ReleaseGetsEventsThroughTheReplacementOfItsGoNode
   ./integration/run:TestReleaseUpgrade
 )

@@ -37,11 +37,14 @@ func runShopScenarios(t *testing.T, scenarios ...shopScenario) {
 // The release always has one database with all its data, and one singleton.
 func TestMnesiaExampleKeepsItsData(t *testing.T) {
 	runShopScenarios(t,
-		shopScenario{"Routine", 6, (*shops).routine},
 		shopScenario{"WipedVolume", 3, (*shops).wipedVolume},
 		shopScenario{"BlockedRestart", 3, (*shops).blockedRestart},
 		shopScenario{"CallInManual", 1, (*shops).callInManual},
 	)
+}
+
+func TestMnesiaExampleSurvivesRoutineOperations(t *testing.T) {
+	runShopScenarios(t, shopScenario{"Routine", 6, (*shops).routine})
 }
 
 func TestMnesiaExampleSurvivesRareFaults(t *testing.T) {
