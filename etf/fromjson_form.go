@@ -111,17 +111,19 @@ func (in *jsonInput) hasErlangKey(m Map, written jsontext.Value) bool {
 	writesOtherKey := in.lacksKey(received, object)
 	return !in.hasKeyOfJSON(m, object) && slices.ContainsFunc(m, func(p Pair) bool {
 		key := plainKey(p.Key)
-		if !isDoubtful(p) || object[key] != nil {
-			return false
-		}
-		f, hasData := in.fieldOf(key), !isEmptyJSON(received[key])
-		if strings.EqualFold(f.jsonName, key) { // UnmarshalJSON may have other keys than the tags say
-			return hasData && writesOtherKey
-		}
-		// Without a sign that the field has another key, MarshalJSON may merely have omitted a value that was misread.
-		isRenamed := f.jsonName != f.goName && !f.notInJSON
-		return writesOtherKey || isRenamed || in.hasReader && hasData
+		return isDoubtful(p) && object[key] == nil && in.isErlangKey(key, !isEmptyJSON(received[key]), writesOtherKey)
 	})
+}
+
+// isErlangKey reports whether the usual name of a field, which was received but not written, shows that the map isn't JSON.
+func (d *jsonDecoder) isErlangKey(key string, hasData, writesOtherKey bool) bool {
+	f := d.fieldOf(key)
+	if strings.EqualFold(f.jsonName, key) { // UnmarshalJSON may have other keys than the tags say
+		return hasData && writesOtherKey
+	}
+	// Without a sign that the field has another key, MarshalJSON may merely have omitted a value that was misread.
+	isRenamed := f.jsonName != f.goName && !f.notInJSON
+	return writesOtherKey || isRenamed || d.hasReader && hasData
 }
 
 // hasClearKeys reports whether the string keys of a term show that it is JSON, so that the result needn't be written to find out.
