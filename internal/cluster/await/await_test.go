@@ -186,3 +186,18 @@ func TestSearchAddsNoDelayToSlowDial(t *testing.T) {
 	}
 	require.True(t, w.Judge(missing("shop@b", timeout), epoch.Add(dialTime)).IsFirst)
 }
+
+// The engine logs only the first failure of a series.
+func TestOnlyRequestAfterFailureIsRetry(t *testing.T) {
+	w, e, now := newWaiter(), missing("shop@b", timeout), epoch
+	failure := errors.New("no sockets")
+	var isRetry []bool
+	for _, err := range []error{failure, failure, nil, failure} {
+		q := w.Judge(e, now).Request
+		require.NotNil(t, q)
+		isRetry = append(isRetry, q.IsRetry)
+		w.Done(*q, Findings{}, err, now)
+		now = now.Add(ResultsLast)
+	}
+	require.Equal(t, []bool{false, true, true, false}, isRetry)
+}
