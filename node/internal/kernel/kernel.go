@@ -18,9 +18,9 @@ import (
 
 	"ergo.services/ergo/gen"
 
+	"gonode/internal/cluster/mesh"
 	"gonode/internal/otp/protected"
 	"gonode/internal/util/memory"
-	"gonode/node/internal/peers"
 	"gonode/node/internal/process"
 )
 
@@ -36,8 +36,8 @@ type Config struct {
 	// runtime.Goexit.
 	Run func(ctx context.Context, call Call, done func(Outcome))
 
-	// Learn is called when a peer reports the other members of its cluster.
-	Learn func(peer *peers.Conn, members []gen.Atom)
+	// Mesh receives the node lists that peers send to global_name_server.
+	Mesh *mesh.Mesh
 }
 
 // Kernel implements [process.System]. Its methods are safe for concurrent use.
