@@ -73,3 +73,15 @@ func TestWarningAboutRejoinsEndsAndReturns(t *testing.T) {
 	s.repeatFor(time.Minute, leave)
 	require.Len(t, s.warnings(), 1)
 }
+
+func TestRepairedNetworkIsNotTakenForFlappingLink(t *testing.T) {
+	s := &scenario{world: newWorld(), t: t}
+	s.start("t", "n1..n4")
+	for range 10 {
+		s.do("leave", "n4")
+		s.rules[0].Repaired(s.now)
+		s.requireMeshWithin(time.Second, s.names)
+		s.wait(10 * time.Millisecond) // the rules learn of the connections
+	}
+	require.Empty(t, s.warnings())
+}
