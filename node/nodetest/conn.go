@@ -29,7 +29,12 @@ func connect(a, b *host) (*conn, *conn) {
 func (c *conn) Read(b []byte) (int, error) { return c.in.read(b) }
 
 // Write implements net.Conn.
-func (c *conn) Write(b []byte) (int, error) { return c.out.write(b) }
+func (c *conn) Write(b []byte) (int, error) {
+	if c.local.killed.Load() {
+		return len(b), nil
+	}
+	return c.out.write(b)
+}
 
 // CloseWrite shuts down the writing side of the connection, like net.TCPConn.CloseWrite.
 func (c *conn) CloseWrite() error {

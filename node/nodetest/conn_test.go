@@ -10,9 +10,9 @@ import (
 
 func TestConnImplementsNetConn(t *testing.T) {
 	nettest.TestConn(t, func() (a, b net.Conn, stop func(), err error) {
-		one, err := sharedNetwork.newHost("one", "")
+		one, err := sharedNetwork.newHost(t, "one", "")
 		require.NoError(t, err)
-		two, err := sharedNetwork.newHost("two", "")
+		two, err := sharedNetwork.newHost(t, "two", "")
 		require.NoError(t, err)
 		a, err = one.dial(t.Context(), "two")
 		require.NoError(t, err)

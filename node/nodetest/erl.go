@@ -83,7 +83,8 @@ type erl struct {
 // start starts the Erlang node that h represents. It rejects the unreachable nodes, and its output goes to log.
 func (in installation) start(h *host, epmdPort int, flags, unreachable []string, log io.Writer) (*erl, error) {
 	cmd := exec.Command("erl", "-boot", "no_dot_erlang", "-noshell",
-		"-name", h.name, "-start_epmd", "false", "-kernel", "inet_dist_use_interface", "{127,0,0,1}")
+		"-name", h.name, "-start_epmd", "false", "-kernel", "inet_dist_use_interface", "{127,0,0,1}",
+		"+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none") // many nodes share few cores, so idle schedulers shouldn't spin
 	cmd.Args = slices.Concat(cmd.Args, evalFlags(obeyStdin, startClients, printListening), flags, evalFlags(printBooted))
 	cmd.Env = append(slices.Clip(in.env), "ERL_EPMD_PORT="+strconv.Itoa(epmdPort))
 	cmd.Env = append(cmd.Env, "ERL_ZFLAGS="+os.Getenv("ERL_ZFLAGS")+" -noshell") // this overrides a -noinput in the environment

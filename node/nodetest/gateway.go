@@ -9,53 +9,67 @@ import (
 
 	"gonode/dist"
 	"gonode/epmd"
-	"gonode/internal/testkit/freeport"
 	"gonode/node"
 )
 
-// gateway connects an in-memory node to Erlang nodes, which need TCP and epmd. All data passes through the in-memory
+// gateway connects in-memory nodes to Erlang nodes, which need TCP and epmd. All data passes through the in-memory
 // host that represents an Erlang node, so that simulated faults apply.
 type gateway struct {
-	target   *host       // the in-memory node
+	network  *network
 	stranger *host       // represents every node without a host, such as one that an Erlang node has started
 	epmd     epmd.Client // the gateway's own epmd, which the Erlang nodes share
+	stopEPMD context.CancelFunc
 	tasks    sync.WaitGroup
-
-	registered *epmd.Registration // the target's epmd registration
-	listener   net.Listener       // accepts connections to the target
 }
 
-// openGateway starts an epmd and registers target there, so that Erlang nodes can connect to it. ctx must be canceled before
-// the gateway is closed.
-func openGateway(ctx context.Context, target *host) (*gateway, error) {
-	alive, _, err := dist.ParseName(target.name)
+// openGateway starts an epmd for the Erlang nodes of a network.
+func openGateway(nw *network) (*gateway, error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
-	g := &gateway{target: target, stranger: target.network.unlistedHost(""), epmd: epmd.Client{Port: freeport.Get()}}
-	if g.listener, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
-		return nil, err
-	}
-	g.registered, err = epmd.Register(ctx, epmd.Node{Name: alive, Port: uint16(g.listener.Addr().(*net.TCPAddr).Port)},
-		epmd.RegisterOptions{Mode: epmd.Embedded, Port: g.epmd.Port, Addresses: []string{"127.0.0.1"}})
-	if err != nil {
-		g.listener.Close()
-		return nil, err
-	}
-	g.tasks.Go(func() { // exits when the gateway is closed
-		for {
-			tcp, err := g.listener.Accept()
-			if err != nil {
-				return
-			}
-			g.tasks.Go(func() { g.forwardToTarget(ctx, tcp) }) // exits when the connection is closed
-		}
-	})
+	ctx, cancel := context.WithCancel(context.Background())
+	g := &gateway{network: nw, stranger: nw.unlistedHost(""), epmd: epmd.Client{Port: portOf(listener)}, stopEPMD: cancel}
+	g.tasks.Go(func() { new(epmd.Server).Serve(ctx, listener) }) // exits when the gateway is closed
 	return g, nil
 }
 
-// forwardToTarget forwards a connection from an Erlang node, through the host of that node.
-func (g *gateway) forwardToTarget(ctx context.Context, tcp net.Conn) {
+func portOf(l net.Listener) int { return l.Addr().(*net.TCPAddr).Port }
+
+// expose registers a Go node with the gateway's epmd, so that Erlang nodes can connect to it, until withdraw is called. ctx must be
+// canceled before the gateway is closed.
+func (g *gateway) expose(ctx context.Context, target string) (withdraw func(), err error) {
+	alive, _, err := dist.ParseName(target)
+	if err != nil {
+		return nil, err
+	}
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	registered, err := epmd.Register(ctx, epmd.Node{Name: alive, Port: uint16(portOf(listener))},
+		epmd.RegisterOptions{Mode: epmd.External, Port: g.epmd.Port})
+	if err != nil {
+		listener.Close()
+		return nil, err
+	}
+	g.tasks.Go(func() { // exits when withdraw is called
+		for {
+			tcp, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			g.tasks.Go(func() { g.forwardToGo(ctx, target, tcp) }) // exits when the connection is closed
+		}
+	})
+	return func() {
+		listener.Close()
+		registered.Close()
+	}, nil
+}
+
+// forwardToGo forwards a connection from an Erlang node, through the host of that node.
+func (g *gateway) forwardToGo(ctx context.Context, target string, tcp net.Conn) {
 	defer tcp.Close()
 	stop := context.AfterFunc(ctx, func() { tcp.Close() })
 	packet, name, err := readGreeting(tcp)
@@ -63,11 +77,11 @@ func (g *gateway) forwardToTarget(ctx context.Context, tcp net.Conn) {
 	if err != nil {
 		return
 	}
-	from := g.target.network.find(name)
+	from := g.network.find(name)
 	if from == nil {
 		from = g.stranger
 	}
-	memory, err := from.dial(ctx, g.target.name)
+	memory, err := from.dial(ctx, target)
 	if err != nil {
 		return
 	}
@@ -136,10 +150,9 @@ func join(tcp, memory net.Conn) {
 	copying.Wait()
 }
 
-// close stops the gateway. The hosts that it serves must have been unplugged and closed.
+// close stops the gateway. The hosts that it serves must have been unplugged and closed, and its Go nodes withdrawn.
 func (g *gateway) close() {
 	g.stranger.unplug(true)
-	g.listener.Close()
-	g.registered.Close()
+	g.stopEPMD()
 	g.tasks.Wait()
 }
