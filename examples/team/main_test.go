@@ -1,67 +1,91 @@
 package main
 
 import (
-	"bufio"
 	"context"
-	"io"
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"gonode/etf"
 	"gonode/internal/testkit/testenv"
 	"gonode/node/nodetest"
-	"gonode/pg"
 )
 
 func TestMain(m *testing.M) { testenv.Main(m) }
 
-func TestPlay(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+const timeout = 30 * time.Second
+
+// output receives the lines that a node prints.
+type output chan string
+
+func (o output) Write(line []byte) (int, error) {
+	o <- strings.TrimSpace(string(line))
+	return len(line), nil
+}
+
+// await reads until the node has printed all the lines, in any order.
+func (o output) await(t *testing.T, lines ...string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
-	peer, n := nodetest.Start(t), nodetest.Start(t)
-
-	playing, stop := context.WithCancel(ctx)
-	defer stop()
-	reader, writer := io.Pipe()
-	ended := make(chan error, 1)
-	go func() { // exits when play returns
-		err := play(playing, writer, n)
-		writer.Close()
-		ended <- err
-	}()
-	lines := bufio.NewScanner(reader)
-	wait := func(want string) {
-		for lines.Scan() {
-			if lines.Text() == want {
-				return
-			}
-		}
-		require.Fail(t, "no such line", want)
-	}
-	wait("members: 1")
-
-	require.NoError(t, peer.Connect(ctx, n.Name()))
-	groups, err := pg.Open(peer, "pg")
-	require.NoError(t, err)
-	defer groups.Close()
-	box, err := peer.Mailbox("")
-	require.NoError(t, err)
-	require.NoError(t, groups.Join(etf.Atom("team"), box.PID()))
-	wait("members: 2")
-	for members := range groups.Watch(ctx, etf.Atom("team")) {
-		if len(members) == 2 {
-			for _, pid := range members {
-				require.NoError(t, peer.Send(ctx, pid, etf.Atom("hello")))
-			}
-			break
+	for len(lines) > 0 {
+		select {
+		case printed := <-o:
+			lines = slices.DeleteFunc(lines, func(line string) bool { return line == printed })
+		case <-ctx.Done():
+			t.Fatalf("the node has not printed %q", lines)
 		}
 	}
-	wait("message: hello")
-	stop()
-	for lines.Scan() {
-		// discard the remaining output
+}
+
+func TestPoolSurvivesCrashAndNetsplit(t *testing.T) {
+	cluster := nodetest.NewCluster(t)
+	shop := cluster.Start("shop", "-kernel", "start_pg", "true")
+	join := func(name string) output {
+		out := make(output, 100)
+		require.NoError(t, start(t.Context(), out, cluster.StartGo(name)))
+		return out
 	}
-	require.ErrorIs(t, <-ended, context.Canceled)
+	// callMembers waits until shop's group has the given size, and calls each member.
+	callMembers := func(size int) (members []etf.PID) {
+		t.Helper()
+		require.EventuallyWithT(t, func(c *assert.CollectT) {
+			require.NoError(c, cluster.Node.RPC(t.Context(), shop.Name(), "pg", "get_members", &members, team))
+			require.Len(c, members, size)
+		}, timeout, 10*time.Millisecond)
+		for _, pid := range members {
+			shop.Call(pid, `"Ada"`).Returns(fmt.Sprintf(`{:ok, "Hello, Ada, from %s"}`, string(pid.Node)))
+		}
+		return members
+	}
+
+	one, two := join("team1"), join("team2")
+	join("team3")
+	one.await(t, "up: shop@127.0.0.1", "up: team2@127.0.0.1", "up: team3@127.0.0.1", "members: 3")
+	two.await(t, "up: shop@127.0.0.1", "up: team1@127.0.0.1", "up: team3@127.0.0.1", "members: 3")
+	for _, pid := range callMembers(3) {
+		shop.Send(pid, ":hello")
+	}
+	one.await(t, "message: hello")
+
+	cluster.Kill("team3")
+	one.await(t, "down: team3@127.0.0.1", "members: 2")
+	two.await(t, "down: team3@127.0.0.1", "members: 2")
+	callMembers(2)
+
+	// Each side takes itself for the whole pool.
+	cluster.Split([]string{"shop", "team1"}, []string{"team2"})
+	one.await(t, "down: team2@127.0.0.1", "members: 1")
+	two.await(t, "down: team1@127.0.0.1", "down: shop@127.0.0.1", "members: 1")
+	require.EqualValues(t, "team1@127.0.0.1", callMembers(1)[0].Node)
+
+	cluster.Heal()
+	one.await(t, "up: team2@127.0.0.1", "members: 2")
+	two.await(t, "up: team1@127.0.0.1", "up: shop@127.0.0.1", "members: 2")
+	callMembers(2)
 }

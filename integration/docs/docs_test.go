@@ -47,6 +47,7 @@ var testedElsewhere = map[string]string{
 	"docs/testing.md elixir":                 "TestExUnitSetup",
 	"docs/testing.md sh":                     "TestStepsInTestingDocWork",
 	"docs/mix.md":                            "TestMixExample and TestCommandsInMixDocWork in integration/run",
+	"docs/pools.md":                          "TestPoolsDocWorks",
 	"docs/performance.md erlang":             "TestCallerCanSetDelaySendAsInManual",
 	"docs/tls.md erlang Setup":               "TestTLSGuide",
 	"docs/tls.md sh Setup":                   "TestTLSGuide",

@@ -22,31 +22,55 @@ import (
 )
 
 // TestExamplesWithErlangNodesPass runs the examples of nodetest.Erlang and nodetest.NewCluster in docs/testing.md, next to a
-// module that is compiled into the directory that rebar3 would use.
+// module that is compiled into the directory that rebar3 would use, and a Mix project.
 func TestExamplesWithErlangNodesPass(t *testing.T) {
 	needs.Docs(t)
-	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.WithElixir(t, func(t *testing.T, c *harness.Cluster) {
 		blocks := manual.Blocks(harness.ReadFile(t, "docs/testing.md"), "go")
-		require.Len(t, blocks, 4, "TestStepsInTestingDocWork checks the first block")
-		const header = `package cart; import ("testing"; "gonode/events"; "gonode/node/nodetest");`
-		dir := t.TempDir()
+		require.Len(t, blocks, 6, "TestStepsInTestingDocWork checks the first block")
+		const header = `package cart; import ("os/exec"; "testing"; "gonode/events"; "gonode/node/nodetest");`
+		root := t.TempDir()
 		for name, text := range map[string]string{
-			"cart.erl":     "-module(cart).\n-export([total/1]).\ntotal(Prices) -> lists:sum(Prices).\n",
-			"cart_test.go": header + strings.Join(blocks[1:], ""),
+			"cart/cart.erl":           "-module(cart).\n-export([total/1]).\ntotal(Prices) -> lists:sum(Prices).\n",
+			"cart/cart_test.go":       header + strings.Join(blocks[1:], ""),
+			"shop/mix.exs":            shopProject,
+			"shop/lib/shop.ex":        shopApplication,
+			"shop/config/runtime.exs": `import Config; if config_env() == :test, do: config(:shop, currency: "EUR")`,
 		} {
-			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+			require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(root, name)), 0o700))
+			require.NoError(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o600))
 		}
+		dir := filepath.Join(root, "cart")
 		ebin := filepath.Join(dir, "_build/default/lib/shop/ebin")
 		require.NoError(t, os.MkdirAll(ebin, 0o700))
 
 		n := harness.Newcomer{C: c}
 		p := n.Run(fmt.Sprintf("erlc -o %s %s/cart.erl && go test -vet=off -count=1 -v %[2]s/cart_test.go", ebin, dir))
 		succeeds(&n, p)
-		require.Contains(t, p.Stdout.String(), "--- PASS: TestCart")
-		require.Contains(t, p.Stdout.String(), "--- PASS: TestSubscriber")
-		require.Contains(t, p.Stdout.String(), "--- PASS: TestNetsplit")
+		for _, test := range []string{"TestCart", "TestSubscriber", "TestShop", "TestNetsplit", "TestWorkers"} {
+			require.Contains(t, p.Stdout.String(), "--- PASS: "+test)
+		}
 	})
 }
+
+const shopProject = `defmodule Shop.MixProject do
+  use Mix.Project
+  def project, do: [app: :shop, version: "0.1.0"]
+  def application, do: [mod: {Shop, []}]
+end
+`
+
+// shopApplication can only return the currency if it has been configured and started.
+const shopApplication = `defmodule Shop do
+  use Application
+
+  @impl true
+  def start(_type, _args), do: Agent.start_link(Application, :fetch_env!, [:shop, :currency], name: Shop)
+
+  @spec currency() :: String.t()
+  def currency, do: Agent.get(Shop, & &1)
+end
+`
 
 // Very frequent ticks would stretch the peer's net_ticktime, because each of them is a little late.
 func TestErlangPeerAdaptsTicksToItsOwnTickTime(t *testing.T) {
