@@ -15,8 +15,8 @@ var (
 	// leftToTestAll matches the messages of package needs for the requirements that CI never meets.
 	leftToTestAll = regexp.MustCompile(`needs (cost|docker|kubernetes|minutes|release|wine):`)
 
-	// release matches the subtest for one Erlang release. It is enough that a test runs with one of them.
-	release = regexp.MustCompile(`/otp\d+`)
+	// quickRun matches a GONODE_TEST that lists only releases. Such a run repeats the quick tests, and skips the others on purpose.
+	quickRun = regexp.MustCompile(`^( *(otp\d+|quickelixir))+$`)
 )
 
 // check returns an error that lists the tests that were skipped by mistake.
@@ -29,13 +29,11 @@ func check(outcomes io.Reader) error {
 		if err := json.Unmarshal(lines.Bytes(), &o); err != nil {
 			return err
 		}
-		test := release.ReplaceAllString(o.Test, "/otp")
 		switch {
 		case !o.Skipped || leftToTestAll.MatchString(o.Reason):
-			excused[test] = true
-		case strings.Contains(o.Reason, "needs long:"): // the runs with older releases are quick on purpose
-		default:
-			reasons[test] = o.Reason
+			excused[o.Test] = true
+		case !quickRun.MatchString(o.Needs):
+			reasons[o.Test] = o.Reason
 		}
 	}
 	var list strings.Builder

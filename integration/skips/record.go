@@ -5,6 +5,7 @@ import (
 	"encoding/json/v2"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 )
@@ -16,6 +17,7 @@ type event struct{ Action, Package, Test, Output, OutputType string }
 type outcome struct {
 	Test    string // with its package
 	Skipped bool
+	Needs   string // GONODE_TEST
 	Reason  string // the last message of a skipped test
 }
 
@@ -72,7 +74,7 @@ func printPackage(out io.Writer, end event, printed []event) {
 
 // writeOutcome writes one line about a test that has finished.
 func writeOutcome(outcomes io.Writer, end event, printed []event) error {
-	o := outcome{Test: end.Package + " " + end.Test, Skipped: end.Action == "skip"}
+	o := outcome{Test: end.Package + " " + end.Test, Skipped: end.Action == "skip", Needs: os.Getenv("GONODE_TEST")}
 	for _, line := range printed {
 		if o.Skipped && line.Test == end.Test && line.OutputType != "frame" {
 			o.Reason = strings.TrimSpace(line.Output)

@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"encoding/json/v2"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -24,30 +23,32 @@ func recordAll(t *testing.T, events ...event) (printed string, outcomes *bytes.B
 }
 
 func TestCheckReportsTestsThatNeverRun(t *testing.T) {
-	for runs, fails := range map[string]bool{ // each run is a test, and the requirement that it lacks
-		"TestA Erlang":                      true,
-		"TestA Erlang, TestA":               false,
-		"TestA Erlang, TestB":               true,
-		"TestA long, TestA postgres":        true,
-		"TestA hosts, TestA docker":         false,
-		"TestA/otp23 hosts, TestA/otp29":    false,
-		"TestA/otp23/old long, TestA/otp29": false,
-		"TestA/tls openssl, TestA":          true,
+	type run struct{ needs, test, lacks string }
+	for name, tt := range map[string]struct {
+		runs  []run
+		fails bool
+	}{
+		"never runs":          {[]run{{"", "TestA", "Erlang"}, {"", "TestB", ""}}, true},
+		"runs later":          {[]run{{"", "TestA", "Erlang"}, {"", "TestA", ""}}, false},
+		"unlisted need":       {[]run{{"long otp29", "TestA/sub", "postgres"}, {"long otp29", "TestA", ""}}, true},
+		"left to test-all":    {[]run{{"long otp29", "TestA", "docker"}}, false},
+		"only in a quick run": {[]run{{"otp23 otp25", "TestA/otp23", "hosts"}, {" otp27 quickelixir", "TestB", "long"}}, false},
 	} {
-		var events []event
-		for run := range strings.SplitSeq(runs, ", ") {
-			test, missing, skips := strings.Cut(run, " ")
-			if !skips {
-				events = append(events, event{Action: "pass", Test: test})
-				continue
+		var all bytes.Buffer
+		for _, r := range tt.runs {
+			t.Setenv("GONODE_TEST", r.needs)
+			events := []event{{Action: "pass", Test: r.test}}
+			if r.lacks != "" {
+				events = []event{
+					{Action: "output", Test: r.test, Output: "    a_test.go:7: needs " + r.lacks + ": install it\n"},
+					{Action: "output", Test: r.test, Output: "--- SKIP: " + r.test + "\n", OutputType: "frame"},
+					{Action: "skip", Test: r.test},
+				}
 			}
-			events = append(events,
-				event{Action: "output", Test: test, Output: "    a_test.go:7: needs " + missing + ": install it\n"},
-				event{Action: "output", Test: test, Output: "--- SKIP: " + test + "\n", OutputType: "frame"},
-				event{Action: "skip", Test: test})
+			_, outcomes := recordAll(t, events...)
+			outcomes.WriteTo(&all)
 		}
-		_, outcomes := recordAll(t, events...)
-		require.Equal(t, fails, check(outcomes) != nil, runs)
+		require.Equal(t, tt.fails, check(&all) != nil, name)
 	}
 }
 
