@@ -3,12 +3,14 @@ package pg
 import (
 	"cmp"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"testing"
 
 	"ergo.services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
+	"gonode/etf"
 	"gonode/node/nodetest"
 )
 
@@ -34,7 +36,7 @@ func TestMembersTypeBehavesLikePlainSlice(t *testing.T) {
 			want = slices.Delete(want, i, i+1)
 		}
 		require.True(t, slices.Equal(sorted(want), sorted(m.list())), "want %v", want)
-		require.Len(t, want, m.total)
+		require.Len(t, want, m.len())
 	}
 }
 
@@ -55,4 +57,64 @@ func BenchmarkLeave(b *testing.B) {
 		s.Leave("team", box.PID())
 	}
 	require.Empty(b, s.Members("team"))
+}
+
+// crowd opens a scope whose group "team" has the given number of members. One of them has joined twice.
+func crowd(t testing.TB, size int) *Scope {
+	s, err := Open(nodetest.Start(t), "pg")
+	require.NoError(t, err)
+	pids := []gen.PID{{Node: "a@h"}}
+	for i := range size - 1 {
+		pids = append(pids, gen.PID{Node: "a@h", ID: uint64(i)})
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.change(s.group(etf.KeyOf("team"), "team"), pids, nil)
+	return s
+}
+
+func TestPickGivesEachJoinTheSameChance(t *testing.T) {
+	s := crowd(t, 4)
+	var picks [3]int
+	for range 20_000 {
+		pid, err := s.Pick(t.Context(), "team")
+		require.NoError(t, err)
+		picks[pid.ID]++
+	}
+	require.InDeltaSlice(t, []int{10_000, 5000, 5000}, picks[:], 700) // ten standard deviations
+}
+
+func TestPickDoesNotCopyTheGroup(t *testing.T) {
+	s := crowd(t, 10_000)
+	const picks = 1000
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for range picks {
+		_, err := s.Pick(t.Context(), "team")
+		require.NoError(t, err)
+	}
+	runtime.ReadMemStats(&after)
+	require.Less(t, int(after.TotalAlloc-before.TotalAlloc)/picks, 10_000, "bytes for each pick")
+}
+
+func BenchmarkPick(b *testing.B) {
+	s := crowd(b, 10_000)
+	for b.Loop() {
+		if _, err := s.Pick(b.Context(), "team"); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
+// BenchmarkChurn lets a member of a large group leave and join again.
+func BenchmarkChurn(b *testing.B) {
+	s := crowd(b, 10_000)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	g := s.groups[etf.KeyOf("team")]
+	for i := 0; b.Loop(); i++ {
+		pid := []gen.PID{{Node: "a@h", ID: uint64(i % 9000)}}
+		s.change(g, nil, pid)
+		s.change(g, pid, nil)
+	}
 }
