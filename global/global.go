@@ -66,6 +66,9 @@ func exportResolver(n *node.Node) error {
 
 // Whereis returns the process that any connected node knows by a global name. If there is none, the error wraps
 // [node.ErrNoProcess]. Once a node has responded, Whereis waits about a second at most for nodes that hang.
+//
+// Unlike Erlang's global:whereis_name/1, which reads a local table, Whereis makes two remote calls every time. If you use a name
+// often, keep the pid and monitor it with [node.Mailbox.Monitor], and call Whereis again when the monitor fires.
 func Whereis(ctx context.Context, n *node.Node, name any) (etf.PID, error) {
 	var owner etf.PID
 	outcome := ErrNoNodes
