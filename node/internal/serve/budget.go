@@ -30,17 +30,17 @@ type streamBudget struct {
 	maxOpen   int
 	maxUnread int64 // bytes
 
-	memory     *memory.Share // bytes that are charged to the streams
-	unread     atomic.Int64  // total bytes of buffered items
-	extensions atomic.Int64  // total bytes by which windows are extended; see lease.extend
+	memory *memory.Share // bytes that are charged to the streams
+	unread atomic.Int64  // total bytes of buffered items
 
 	turn chan struct{} // a semaphore, held by the iterator that is starting; see awaitTurn
 
-	mu       sync.Mutex
-	held     int           // number of leases that are held
-	closing  int           // number of leases whose streams are closed, but whose functions haven't returned yet
-	waiting  int           // number of new streams that are waiting for one of those leases to be released
-	released chan struct{} // closed when the next lease is released; nil if no stream is waiting
+	mu         sync.Mutex
+	held       int           // number of leases that are held
+	closing    int           // number of leases whose streams are closed, but whose functions haven't returned yet
+	waiting    int           // number of new streams that are waiting for one of those leases to be released
+	extensions int           // total bytes by which windows are extended; see lease.extend
+	released   chan struct{} // closed when the next lease is released; nil if no stream is waiting
 }
 
 // isPlentiful reports whether the streams use so little memory that their windows may grow.
@@ -138,17 +138,19 @@ func (l *lease) widen(window int) bool {
 // streams' share.
 const maxExtensions = 4 << 20
 
-// extend sets the extension of the window, unless the other streams leave no room for it. Extensions have a small allowance of
-// their own, so that they neither get other streams refused nor fill a connection's send queue.
+// extend sets the extension of the window, or as much of it as the other streams leave room for. Extensions have a small allowance
+// of their own, so that they neither get other streams refused nor fill a connection's send queue.
 func (l *lease) extend(extension int) {
 	b := l.budget
-	change := int64(extension - l.extension)
-	total := b.extensions.Add(change)
-	if change > 0 && total > int64(min(maxExtensions, b.memory.Limit()/32)) {
-		b.extensions.Add(-change)
+	if extension == l.extension {
 		return
 	}
-	l.extension = extension
+	allowance := min(maxExtensions, b.memory.Limit()/32)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	others := b.extensions - l.extension
+	l.extension = min(extension, max(allowance-others, 0))
+	b.extensions = others + l.extension
 }
 
 // fit makes the buffers large enough for an item. It returns false if the other streams use too much memory to allow that.
