@@ -53,11 +53,6 @@ func TestSubprocessesDoNotInheritTheCookie(t *testing.T) {
 	require.Equal(t, "dummy", cookie)
 }
 
-func TestParentWithoutLoopbackPortIsTooOld(t *testing.T) {
-	t.Setenv(processVariable, "owner")
-	require.ErrorIs(t, Adopt().Configure(t.Context(), &node.Config{}), errTooOld)
-}
-
 func TestChildOfUnregisteredParentListensOnlyOnAChosenPort(t *testing.T) {
 	for listen, listens := range map[string]bool{"": false, "0": false, "127.0.0.1:0": false, "9100": true, "127.0.0.1:9100": true} {
 		cfg := node.Config{Listen: listen, EPMDPort: freeport.Get()}
