@@ -25,7 +25,9 @@ const (
 // A Verdict is the result of [Waiter.Judge].
 type Verdict struct {
 	IsFirst bool
-	Objects bool // its search has found a node or is still to come, so its peers aren't first either
+
+	// BlocksPeers is set if the node's search has found a node or is still to come, so that its peers aren't first either.
+	BlocksPeers bool
 
 	// Holdups are the nodes that are running, or may be. If there are none, the node waits for discovery or for its search.
 	Holdups []string
@@ -61,7 +63,7 @@ func (w *Waiter) Judge(e Evidence, now time.Time) Verdict {
 	isCovered := w.search.covers(needed)
 	isCurrent := len(needed) == 0 || isCovered && now.Sub(w.searchedAt) < ResultsLast
 
-	v := Verdict{Objects: len(found) > 0 || !isCovered && !w.hasFailed, Holdups: found}
+	v := Verdict{BlocksPeers: len(found) > 0 || !isCovered && !w.hasFailed, Holdups: found}
 	for name, n := range e.missing {
 		if w.needsDial(n) {
 			v.Dials = append(v.Dials, name)

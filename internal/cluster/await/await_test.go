@@ -152,7 +152,7 @@ func TestSearchCountsOnlyWhileItIsCurrent(t *testing.T) {
 	e := missing("shop@b", timeout)
 	v := w.Judge(e, epoch)
 	require.False(t, v.IsFirst)
-	require.True(t, v.Objects, "its search may still find a node")
+	require.True(t, v.BlocksPeers, "its search may still find a node")
 	require.Nil(t, w.Judge(e, epoch).Request, "one request is in progress")
 
 	w.Done(*v.Request, Findings{}, nil, epoch)

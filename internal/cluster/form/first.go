@@ -46,14 +46,14 @@ func (rules *Rules) confirm(n *node, s Standing, e await.Evidence, now time.Time
 
 	// A booting peer would follow n into a second cluster, although it may have a route to the first one. So it has to search
 	// too, even if it hasn't asked yet.
-	var objectors []string
+	var blockers []string
 	for _, name := range s.Peers {
-		if peer := rules.nodes[name]; peer.isBooting() && inquiry.judge(peer, e, now).Objects {
-			objectors = append(objectors, name)
+		if peer := rules.nodes[name]; peer.isBooting() && inquiry.judge(peer, e, now).BlocksPeers {
+			blockers = append(blockers, name)
 		}
 	}
-	if len(objectors) > 0 {
-		s = Standing{State: StateUnknown, Holdups: objectors}
+	if len(blockers) > 0 {
+		s = Standing{State: StateUnknown, Holdups: blockers}
 	}
 	return s, inquiry
 }
