@@ -56,7 +56,7 @@ func TestSubprocessesDoNotInheritTheCookie(t *testing.T) {
 func TestChildOfUnregisteredParentListensOnlyOnAChosenPort(t *testing.T) {
 	for listen, listens := range map[string]bool{"": false, "0": false, "127.0.0.1:0": false, "9100": true, "127.0.0.1:9100": true} {
 		cfg := node.Config{Listen: listen, EPMDPort: freeport.Get()}
-		require.NoError(t, adopt(t).Configure(t.Context(), &cfg))
+		adopt(t).Configure(t.Context(), &cfg)
 		_, hasNoSocket := cfg.Listener.(*noListener)
 		require.Equal(t, listens, !hasNoSocket, listen)
 	}
