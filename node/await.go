@@ -43,11 +43,8 @@ func (n *Node) awaitChange(ctx context.Context, milliseconds uint32) bool {
 	return n.engine.AwaitChange(ctx, string(caller.Node))
 }
 
-// standingTerm returns {State, Peers, Holdups}. A node that has to leave is waiting too, and the term then has the peers to leave.
+// standingTerm returns {State, Peers, Holdups}.
 func standingTerm(s form.Standing) etf.Tuple {
-	if s.State == form.StateLeave {
-		s.State = form.StateWaiting
-	}
 	return etf.Tuple{etf.Atom(s.State), nodeAtoms(s.Peers), nodeAtoms(s.Holdups[:min(len(s.Holdups), maxHoldups)])}
 }
 

@@ -83,14 +83,17 @@ func (s *scenario) stillWaiting(names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return s.nodes[name].hasJoined })
 }
 
-// awaitCluster follows gonode_events_standing.erl until n has joined.
+func (s Standing) mustLeave() bool { return s.State == StateWaiting && len(s.Peers) > 0 }
+
+// awaitCluster acts like an application with the default bootstrap_expect until n has joined. The rules of the Erlang library are
+// tested with its real code, by TestStandingCombinesResponsesOfGoNodes and the tests of bootstrap_expect in integration/cluster.
 func (s *scenario) awaitCluster(n *beam) {
 	states := make(map[StandingState]bool)
 	mustLeave, lacksPeer := false, false
 	for _, rules := range s.rules {
 		standing := s.standing(rules, n)
 		states[standing.State] = true
-		mustLeave = mustLeave || standing.State == StateLeave
+		mustLeave = mustLeave || standing.mustLeave()
 		lacksPeer = lacksPeer || slices.ContainsFunc(standing.Peers, func(name string) bool { return n.sees[name] == nil })
 	}
 	hasMember, hasAllPeersOfMembers := false, true
@@ -100,7 +103,7 @@ func (s *scenario) awaitCluster(n *beam) {
 			hasAllPeersOfMembers = hasAllPeersOfMembers && !slices.ContainsFunc(peer.global(), func(m *beam) bool { return m != n && !n.isUp(m) })
 		}
 	}
-	mayGoOn := !states[StateWaiting] && !mustLeave && !lacksPeer && (states[StateFirst] || states[StateJoined])
+	mayGoOn := !states[StateWaiting] && !lacksPeer && (states[StateFirst] || states[StateJoined])
 	if mayGoOn || hasMember && hasAllPeersOfMembers {
 		s.done = append(s.done, fmt.Sprint(s.now.Format("04:05.000 "), n.name, " boots with ", slices.Sorted(maps.Keys(n.sees))))
 		if !hasMember {

@@ -23,7 +23,7 @@ func (rules *Rules) confirm(n *node, s Standing, e await.Evidence, now time.Time
 	switch {
 	case s.State == StateFirst:
 		e.Omit(slices.Concat(s.Peers, s.Holdups))
-	case wasUnsure && (s.State == StateWaiting || s.State == StateLeave):
+	case wasUnsure && s.State == StateWaiting:
 		// Only isKeptApart needs the verdict.
 	default:
 		return s, Inquiry{}

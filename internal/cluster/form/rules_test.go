@@ -179,9 +179,9 @@ func (w *world) run(command string, args []string) (string, error) {
 	case "await":
 		standing := w.await(w.nodes[args[0]])
 		text := strings.Join(append([]string{string(standing.State)}, standing.Holdups...), " ")
-		if standing.State == StateLeave {
+		if standing.mustLeave() {
 			_, err := w.run("leave", args)
-			return text, err
+			return "leave " + strings.Join(standing.Holdups, " "), err
 		}
 		return text, nil
 	case "goon":

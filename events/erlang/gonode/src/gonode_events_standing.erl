@@ -6,16 +6,19 @@
 -module(gonode_events_standing).
 
 -export([check/3, await_change/2]).
--export_type([expect/0, holdup/0, standing/0]).
+-export_type([expect/0, standing/0]).
 
 -define(CALL_TIMEOUT, 1000).
 
 -type expect() :: pos_integer() | infinity.
--type holdup() :: no_forming_node | {waiting_for | too_few_nodes, [node()]}.
 
-%% With connected, global still has to synchronize with the peers, and it waits for the silent nodes.
-%% With leave, this node has to disconnect from its peers, because it keeps them from booting.
--type standing() :: {connected, Peers :: [node()], Silent :: [node()]} | {leave, holdup()} | holdup().
+%% The states and the lists are those of Standing in internal/cluster/form/standing.go, which a Go node
+%% returns in this form. Only too_few_nodes is added here, because a Go node can't tell applications apart.
+%%
+%% If this node is first or has joined, global still has to synchronize with the peers, and it waits for
+%% the holdups. If it is waiting and has peers, it has to leave them, because it keeps them from booting.
+-type state() :: not_formed | unknown | waiting | too_few_nodes | first | joined.
+-type standing() :: {state(), Peers :: [node()], Holdups :: [node()]}.
 
 %% Returns true as soon as the Go node would respond differently, or false after Time milliseconds.
 -spec await_change(node(), non_neg_integer()) -> boolean().
@@ -25,36 +28,36 @@ await_change(GoNode, Time) ->
 -spec check([node()], gonode_events_stage:application(), expect()) -> standing().
 check(GoNodes, Application, Expect) ->
     HasJoined = persistent_term:get(gonode_events_stage:key()) =:= joined,
-    case ask_go_nodes(GoNodes, await_cluster, [HasJoined]) of
-        {joined, Peers, Silent} when Application =:= undefined ->
-            {connected, Peers, Silent}; % without an application, any member counts
-        {State, Peers, Silent} = Response ->
+    {State, Peers, Holdups} = Standing = ask_go_nodes(GoNodes, await_cluster, [HasJoined]),
+    case State of
+        joined when Application =:= undefined ->
+            Standing; % without an application, any member counts
+        _ when State =:= first; State =:= joined ->
             case all_stages(Application, common(Peers, nodes())) of
-                {[], Waiting} when State =:= first -> start(Response, Waiting, Expect);
+                {[], Waiting} when State =:= first -> start(Standing, Waiting, Expect);
                 {[], Waiting} -> % it has joined only other applications, so its own may run elsewhere
                     start(ask_go_nodes(GoNodes, await_first, []), Waiting, Expect);
-                {_Members, _Waiting} -> {connected, Peers, Silent}
+                {_Members, _Waiting} -> {joined, Peers, Holdups}
             end;
-        {certain, Holdup} -> % a peer that has never waited may be a mere worker
-            join(split(recorded_stages(Application, common(known(), nodes()))), Holdup);
-        {uncertain, Holdup} ->
-            join(all_stages(Application, common(known(), nodes())), Holdup)
+        waiting -> % a peer that has never waited may be a mere worker
+            join(split(recorded_stages(Application, common(known(), nodes()))), Standing);
+        _ when State =:= unknown; State =:= not_formed ->
+            join(all_stages(Application, common(known(), nodes())), Standing)
     end.
 
 %% Returns the standing of a node that would start a cluster with the nodes that are waiting.
-start({_State, Peers, Silent}, Waiting, Expect) when length(Waiting) >= Expect -> {connected, Peers, Silent};
-start({_State, _Peers, _Silent}, Waiting, _Expect) -> {too_few_nodes, Waiting};
-start({_Certainty, Holdup}, _Waiting, _Expect) -> Holdup.
+start({first, _Peers, _Holdups}, Waiting, Expect) when length(Waiting) < Expect -> {too_few_nodes, [], Waiting};
+start(Standing, _Waiting, _Expect) -> Standing.
 
 %% This node has joined the members once it is connected to all nodes that they are.
-join({Members, _Waiting}, Holdup) ->
+join({Members, _Waiting}, Standing) ->
     Known = results(Members, gen_server, call, [global_name_server, get_known]),
     Cluster = union([[Member | Nodes] || {Member, Nodes} <- Known]) -- [node()],
-    case {Cluster -- nodes(), Holdup} of
-        _ when Known =:= [] -> Holdup;
-        {[], _} -> {connected, Cluster, []};
-        {_Missing, {leave, _}} -> Holdup;
-        {Missing, _} -> {waiting_for, Missing}
+    case {Cluster -- nodes(), Standing} of
+        _ when Known =:= [] -> Standing;
+        {[], _} -> {joined, Cluster, []};
+        {_Missing, {waiting, [_ToLeave | _], _}} -> Standing;
+        {Missing, _} -> {waiting, [], Missing}
     end.
 
 %%% Go nodes
@@ -65,20 +68,16 @@ ask_go_nodes(GoNodes, Function, Args) ->
     Results = lists:zip(GoNodes, erpc:multicall(GoNodes, cluster_events, Function, Args, ?CALL_TIMEOUT)),
     Responses = [Response || {_GoNode, {ok, {_, _, _} = Response}} <- Results],
     Unsure = lists:flatmap(fun doubts/1, Results),
-    case [combine(State, Responses) || State <- [waiting, joined, first]] of
-        [{[], Holdups}, _, _] -> {certain, {waiting_for, Holdups}};
-        [{_ToLeave, Holdups}, _, _] -> {certain, {leave, {waiting_for, Holdups}}};
-        [none, {Peers, Silent}, _] -> {joined, Peers, Silent};
-        [none, none, {Peers, Silent}] -> {first, Peers, Silent};
-        [none, none, none] when Unsure =/= [] -> {uncertain, {waiting_for, lists:usort(Unsure)}};
-        [none, none, none] -> {uncertain, no_forming_node}
+    Given = [State || State <- [waiting, joined, first], lists:keymember(State, 1, Responses)],
+    case Given of
+        [State | _] -> combine(State, Responses);
+        [] when Unsure =/= [] -> {unknown, [], lists:usort(Unsure)};
+        [] -> {not_formed, [], []}
     end.
 
 combine(State, Responses) ->
-    case lists:unzip([{Peers, Holdups} || {Given, Peers, Holdups} <- Responses, Given =:= State]) of
-        {[], []} -> none;
-        {AllPeers, AllHoldups} -> {union(AllPeers), union(AllHoldups)}
-    end.
+    {AllPeers, AllHoldups} = lists:unzip([{Peers, Holdups} || {S, Peers, Holdups} <- Responses, S =:= State]),
+    {State, union(AllPeers), union(AllHoldups)}.
 
 doubts({GoNode, {ok, {unknown, _Peers, []}}}) -> [GoNode];
 doubts({_GoNode, {ok, {unknown, _Peers, Holdups}}}) -> Holdups;
