@@ -258,7 +258,7 @@ func TestServiceDescribesItsFunctions(t *testing.T) {
 	}, service.Functions[0])
 	reserve := service.Functions[5]
 	require.Equal(t, 1, reserve.Optional)
-	options := contract.Param{Name: "opts", Type: etf.TypeSpec{Type: "named", Name: "reserve_options"}, Options: true}
+	options := contract.Param{Name: "opts", Type: etf.TypeSpec{Type: "named", Name: "reserve_options"}}
 	require.Equal(t, options, reserve.Params[2])
 	require.Equal(t, "reservation", reserve.Result.Name)
 	require.Len(t, service.Types, 2)

@@ -56,19 +56,8 @@ func replacedTypes(s *contract.Service) map[string]etf.TypeSpec {
 			replacements[name] = etf.TypeSpec{Type: "named", Name: n.Name}
 		}
 	}
-	if len(s.Accepted.Params) > 0 {
-		for name := range resultTypes(s, specs) {
-			delete(replacements, name)
-		}
-		return replacements
-	}
-	// Fingerprint leaves out what the service accepts.
-	for _, f := range s.Functions {
-		for _, p := range f.Params {
-			if spec := specs[p.Type.Name]; p.Options && len(spec.Keys) > 0 {
-				replacements[p.Type.Name] = asOptions(spec)
-			}
-		}
+	for name := range resultTypes(s, specs) {
+		delete(replacements, name)
 	}
 	return replacements
 }
@@ -96,15 +85,6 @@ func resultTypes(s *contract.Service, specs map[string]etf.TypeSpec) map[string]
 		}
 	}
 	return found
-}
-
-// asOptions returns the type of an options struct: a keyword list or a map in which every key is optional.
-func asOptions(s etf.TypeSpec) etf.TypeSpec {
-	s.Keys = slices.Clone(s.Keys)
-	for i := range s.Keys {
-		s.Keys[i].Optional = true
-	}
-	return etf.TypeSpec{Type: "|", Args: []etf.TypeSpec{{Type: "list", Keys: s.Keys}, s}}
 }
 
 // notInNames matches the characters that are valid in a Go name, but not in an Elixir name.

@@ -43,9 +43,8 @@ type Function struct {
 
 // Param is a parameter of a function.
 type Param struct {
-	Name    string
-	Type    etf.TypeSpec
-	Options bool // an options struct: it may be a keyword list, keys are optional, and unknown keys are rejected
+	Name string
+	Type etf.TypeSpec
 
 	// Upload is set if the argument can be sent as a stream. Type then describes the complete data: a binary or a list.
 	Upload Upload `etf:",omitempty"`

@@ -82,7 +82,7 @@ func (m *method) describe(specs *etf.Specs) contract.Function {
 		Repeatable: m.Repeatable,
 	}
 	for i, t := range m.Params {
-		p := contract.Param{Name: m.names[i], Options: m.takesOptions(i)}
+		p := contract.Param{Name: m.names[i]}
 		if i >= m.required {
 			t = t.Elem() // describe T rather than *T, because callers omit an optional argument instead of sending nil
 		}
