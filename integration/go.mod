@@ -10,8 +10,8 @@ require (
 	cloud.google.com/go v0.123.0
 	ergo.services/ergo v1.999.320
 	github.com/aarondl/sqlboiler/v4 v4.19.5
-	github.com/chromedp/cdproto v0.162.10
-	github.com/chromedp/chromedp v0.25.2
+	github.com/chromedp/cdproto v0.162.11
+	github.com/chromedp/chromedp v0.25.3
 	github.com/cockroachdb/apd/v3 v3.2.3
 	github.com/ericlagergren/decimal v0.0.0-20240411145413-00de7ca16731
 	github.com/google/uuid v1.6.0
