@@ -20,14 +20,15 @@
 //   - [OK] unwraps {ok, Value} and {error, Reason}. [FieldErrors] reads a changeset from the resulting [Error].
 //   - [Tuple], [List], [Map], [Keyword] and [Decimal] build arguments.
 //   - [DisallowUnknownFields] makes decoding strict, and [Raw] postpones it. [WithErlangSyntax] is for Erlang callers.
+//   - [AsJSON] and [AsTerm] tell in which form an event or a Presence has the types with a MarshalJSON method.
 //   - [CheckMarshal] and [CheckUnmarshal] report types that may fail to convert or lose data. [UseFields] vouches for one.
 //   - [Format] and [FormatElixir] print terms, [Equal] compares them, and [Plain] prepares them for encoding/json.
 //
 // # Low-level API
 //
 // Code that implements connections or tools uses the rest: [Encoder], [Decoder], [Reader], [Append], [AtomTable],
-// [Identity], [RawList] and [Splice] for the wire format, [Specs] for typespecs, [ParseText] for Erlang syntax, and
-// [KeyOf] for terms as map keys.
+// [Identity], [RawList] and [Splice] for the wire format, [Specs] for typespecs, [ParseText] for Erlang syntax,
+// [JSONObject] and [FromJSON] for payloads that go to browsers, and [KeyOf] for terms as map keys.
 //
 // # Terms
 //

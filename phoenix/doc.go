@@ -5,7 +5,9 @@
 //	ps := app.PubSub("MyApp.PubSub")
 //
 //	for msg := range ps.Subscribe(ctx, "room:42").All() {
-//		err := msg.Decode(&order)
+//		if err := msg.Decode(&order); err != nil {
+//			log.Print(err)
+//		}
 //	}
 //	err = ps.Broadcast(ctx, "room:42", order)                  // to LiveViews and other processes
 //	err = ps.BroadcastEvent(ctx, "room:42", "new_msg", order)  // to browsers that have joined a channel
