@@ -28,18 +28,23 @@ func ExamplePubSub() {
 	}
 	ps := app.PubSub("MyApp.PubSub")
 
-	err = ps.Broadcast(ctx, "orders", Order{"nut", 3})              // to LiveViews and other processes
-	err = ps.BroadcastEvent(ctx, "orders", "new", Order{"bolt", 2}) // to browsers that have joined the channel
-	if err != nil {
+	// A message goes to LiveViews and other processes.
+	if err := ps.Broadcast(ctx, "orders", Order{"nut", 3}); err != nil {
+		log.Print(err)
+	}
+	// An event goes to the browsers that have joined the channel.
+	if err := ps.BroadcastEvent(ctx, "orders", "new", Order{"bolt", 2}); err != nil {
 		log.Print(err)
 	}
 
 	orders := ps.Subscribe(ctx, "orders")
 	for msg := range orders.All() {
 		var order Order
-		if err := msg.Decode(&order); err == nil {
-			fmt.Println(msg.Event, order)
+		if err := msg.Decode(&order); err != nil {
+			log.Print(err)
+			continue
 		}
+		fmt.Println(msg.Event, order)
 	}
 	fmt.Println(orders.Err(), orders.Dropped())
 }
@@ -54,7 +59,9 @@ func ExamplePresence() {
 		log.Fatal(err)
 	}
 	defer me.Close()
-	err = me.Update(ctx, Meta{Status: "busy"})
+	if err := me.Update(ctx, Meta{Status: "busy"}); err != nil {
+		log.Print(err)
+	}
 
 	var present map[string]struct{ Metas []Meta }
 	err = presence.List(ctx, "room:42", &present)
