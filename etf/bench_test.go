@@ -2,6 +2,7 @@ package etf
 
 import (
 	"encoding/json"
+	"fmt"
 	"strconv"
 	"testing"
 	"time"
@@ -146,8 +147,7 @@ func BenchmarkStructs(b *testing.B) {
 	}
 }
 
-// BenchmarkEncodeRaw encodes a converted value with an atom table, as a broadcast does for each node. An atom that the
-// rows repeat should be allocated only once.
+// BenchmarkEncodeRaw encodes a converted value with an atom table, as a broadcast does for each node.
 func BenchmarkEncodeRaw(b *testing.B) {
 	type order struct {
 		ID, UserID, Total int
@@ -162,7 +162,7 @@ func BenchmarkEncodeRaw(b *testing.B) {
 		orders[i] = order{i, i, 100 * i, "open", "Ada", "ada@example.com", "", i%2 == 0, time.Unix(1.7e9, 0)}
 		accounts[i] = account{i, "Ada", true, 1.5, []string{"admin"}}
 	}
-	settings := make(Map, 200) // more atoms than rawCopier remembers
+	settings := make(Map, 200)
 	for i := range settings {
 		settings[i] = Pair{gen.Atom(strconv.Itoa(i) + "_setting"), i}
 	}
@@ -181,6 +181,25 @@ func BenchmarkEncodeRaw(b *testing.B) {
 					b.Fatal(err)
 				}
 			}
+		})
+	}
+}
+
+// BenchmarkEncodeLargeMap reports the time for each key of a Go map.
+func BenchmarkEncodeLargeMap(b *testing.B) {
+	const size = 100_000
+	byString, byInt := make(map[string]int), make(map[int]int)
+	for i := range size {
+		byString["key"+strconv.Itoa(i)], byInt[i] = i, i
+	}
+	for _, m := range []any{byString, byInt} {
+		b.Run(fmt.Sprintf("%T", m), func(b *testing.B) {
+			for b.Loop() {
+				if _, err := Marshal(m); err != nil {
+					b.Fatal(err)
+				}
+			}
+			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*size), "ns/key")
 		})
 	}
 }
