@@ -210,3 +210,24 @@ func TestRandomStructsRoundTrip(t *testing.T) {
 		require.Equal(t, in, out)
 	})
 }
+
+func TestSkipEndsWhereTheTermEnds(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		atoms := &table{max: 3}
+		data, err := (&Encoder{Atoms: atoms}).AppendTerm(nil, anyTermGen().Draw(t, "term"))
+		require.NoError(t, err)
+		skip := func(b []byte) (int, error) {
+			var r Reader
+			r.Begin(&Decoder{Atoms: atoms.boxed()}, b)
+			r.skip()
+			return r.Offset(), r.Err()
+		}
+		_, err = skip(data[:rapid.IntRange(0, len(data)-1).Draw(t, "cut")])
+		require.Error(t, err)
+		for _, input := range [][]byte{data, append(data, tagNil)} {
+			end, err := skip(input)
+			require.NoError(t, err)
+			require.Equal(t, len(data), end)
+		}
+	})
+}

@@ -1,6 +1,9 @@
 package etf
 
 import (
+	"slices"
+	"strconv"
+	"strings"
 	"testing"
 
 	"ergo.services/ergo/gen"
@@ -24,7 +27,7 @@ func TestConvertedRawIsEncodedLikeItsTerm(t *testing.T) {
 		require.Equal(t, KeyOf(term), KeyOf(raw))
 
 		tableSize := rapid.SampledFrom([]int{0, 3, 255}).Draw(t, "table")
-		encode := func(v any) ([]byte, []gen.Atom) {
+		encode := func(v any) (any, []gen.Atom) {
 			atoms := &table{max: tableSize}
 			e := Encoder{NilAsUndefined: true}
 			if tableSize > 0 {
@@ -32,13 +35,36 @@ func TestConvertedRawIsEncodedLikeItsTerm(t *testing.T) {
 			}
 			data, err := e.AppendTerm(nil, Tuple{gen.Atom("before"), v, gen.Atom("after")})
 			require.NoError(t, err)
-			return data, atoms.atoms
+			received, size, err := (&Decoder{Atoms: atoms.boxed()}).Term(data)
+			require.NoError(t, err)
+			require.Len(t, data, size)
+			return received, atoms.atoms
 		}
 		want, wantAtoms := encode(term)
-		got, gotAtoms := encode(raw)
-		require.Equal(t, want, got)
-		require.Equal(t, wantAtoms, gotAtoms)
+		for range 2 { // encoding must not change the Raw
+			got, gotAtoms := encode(raw)
+			require.Equal(t, want, got)
+			require.Equal(t, wantAtoms, gotAtoms)
+		}
 	})
+}
+
+func TestConvertedRawMayHaveMoreAtomsThanATable(t *testing.T) {
+	var atoms List
+	for i := range 600 {
+		atoms = append(atoms, Atom("a_"+strconv.Itoa(i%300)+"_atom"), Atom(""), Atom(strings.Repeat("ä", maxAtomChars)))
+	}
+	for _, value := range []List{atoms, slices.DeleteFunc(slices.Clone(atoms), func(a any) bool { return len(a.(Atom)) > maxAtomChars })} {
+		var raw Raw
+		require.NoError(t, Convert(value, &raw))
+		receiver := &table{max: 255}
+		data, err := (&Encoder{Atoms: receiver}).AppendTerm(nil, Tuple{Atom("first"), raw})
+		require.NoError(t, err)
+		got, _, err := (&Decoder{Atoms: receiver.boxed()}).Term(data)
+		require.NoError(t, err)
+		require.Equal(t, Tuple{Atom("first"), value}, got)
+	}
+	require.ErrorContains(t, Convert(Atom("\xff"), new(Raw)), "not valid UTF-8")
 }
 
 func TestConvertedRawCountsTowardDepthLimit(t *testing.T) {
