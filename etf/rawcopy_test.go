@@ -27,7 +27,7 @@ func TestConvertedRawIsEncodedLikeItsTerm(t *testing.T) {
 		require.Equal(t, KeyOf(term), KeyOf(raw))
 
 		tableSize := rapid.SampledFrom([]int{0, 3, 255}).Draw(t, "table")
-		encode := func(v any) (any, []gen.Atom) {
+		encode := func(v any) ([]byte, []gen.Atom) {
 			atoms := &table{max: tableSize}
 			e := Encoder{NilAsUndefined: true}
 			if tableSize > 0 {
@@ -38,7 +38,9 @@ func TestConvertedRawIsEncodedLikeItsTerm(t *testing.T) {
 			received, size, err := (&Decoder{Atoms: atoms.boxed()}).Term(data)
 			require.NoError(t, err)
 			require.Len(t, data, size)
-			return received, atoms.atoms
+			data, err = Marshal(received) // a list of bytes has two encodings
+			require.NoError(t, err)
+			return data, atoms.atoms
 		}
 		want, wantAtoms := encode(term)
 		for range 2 { // encoding must not change the Raw
