@@ -2,30 +2,74 @@ package health
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
+	"time"
 )
 
 // A relation says whether two members of a database have the same data.
 type relation int
 
 const (
-	unknown     relation = iota // their scans contradict each other, so one is out of date
+	unknown     relation = iota // one of their scans may be out of date
 	replicating                 // they write to each other
 	diverged                    // they have separate copies of the data
 )
 
-func relationOf(a, b *Node) relation {
+func (v *view) relationOf(a, b *Node) relation {
 	if slices.Contains(a.Scan.Database.Apart, b.Name) || slices.Contains(b.Scan.Database.Apart, a.Name) {
 		return diverged
 	}
 	switch aLacksB, bLacksA := a.runsWithout(b), b.runsWithout(a); {
-	case aLacksB && bLacksA:
+	case aLacksB && bLacksA && v.wereApartAtOnce(a, b):
 		return diverged
 	case aLacksB || bLacksA:
 		return unknown
 	}
 	return replicating
+}
+
+// wereApartAtOnce reports whether two nodes that run without each other have done so at the same time. Otherwise, their scans may
+// show two steps of a rolling restart. A gap is evidence too, because doctor scans the two sides of one independently.
+func (v *view) wereApartAtOnce(a, b *Node) bool {
+	separates := func(g Gap) bool {
+		return slices.Contains(g.Nodes, a.Name) && slices.Contains(g.Others, b.Name) ||
+			slices.Contains(g.Nodes, b.Name) && slices.Contains(g.Others, a.Name)
+	}
+	return !a.needsScanAbout(b) && !b.needsScanAbout(a) || slices.ContainsFunc(v.Gaps, separates)
+}
+
+// needsScanAbout reports whether the latest scan of n began before both nodes had been seen to run without each other.
+func (n *Node) needsScanAbout(other *Node) bool {
+	mine, theirs := n.Scan.Database, other.Scan.Database
+	return slices.ContainsFunc([]time.Time{mine.first, theirs.first, mine.lost[other.Name], theirs.lost[n.Name]}, mine.asked.Before)
+}
+
+// MustConfirmSplit reports whether n seems to have diverged from other, and another scan of n must confirm that.
+func (n *Node) MustConfirmSplit(other *Node) bool {
+	if n.Ending != "" || n.databaseMembers() == nil || other.databaseMembers() == nil {
+		return false
+	}
+	isSameDatabase := n.knows(other) || n.Scan.Database.Origin == other.Scan.Database.Origin
+	return isSameDatabase && n.needsScanAbout(other) && n.runsWithout(other) && other.runsWithout(n)
+}
+
+// StoreScan replaces n.Scan with a scan that began at the given time, and remembers since when n has run without other members.
+func (n *Node) StoreScan(scan *Scan, began time.Time) {
+	if d := scan.Database; d != nil {
+		d.first, d.asked, d.lost = scan.At, began, map[string]time.Time{}
+		if n.databaseMembers() != nil {
+			before := n.Scan.Database
+			d.first = before.first
+			maps.Copy(d.lost, before.lost)
+			for _, name := range before.Running {
+				d.lost[name] = scan.At
+			}
+			maps.DeleteFunc(d.lost, func(name string, _ time.Time) bool { return slices.Contains(d.Running, name) })
+		}
+	}
+	n.Scan = scan
 }
 
 // runsWithout reports whether n doesn't replicate with other, which is a member of the same database.
@@ -42,12 +86,12 @@ func (n *Node) runsWithout(other *Node) bool {
 
 // sidesOf groups the nodes of a partitioned database into sides whose data has diverged, the smallest side first. Mnesia doesn't
 // merge the data, even after the nodes reconnect. The result is nil if there is no split.
-func sidesOf(database []*Node) [][]*Node {
+func (v *view) sidesOf(database []*Node) [][]*Node {
 	relations := map[*Node][]relation{} // to each node of database
 	isSplit := false
 	for _, a := range database {
 		for _, b := range database {
-			relations[a] = append(relations[a], relationOf(a, b))
+			relations[a] = append(relations[a], v.relationOf(a, b))
 		}
 		isSplit = isSplit || slices.Contains(relations[a], diverged)
 	}

@@ -107,6 +107,48 @@ func TestSidesOfSplitDatabase(t *testing.T) {
 	}
 }
 
+// A step is "NODE:RUNNING", a scan that takes a second. With a +, it runs at the same time as the previous one.
+func TestSplitNeedsScansThatShowBothSidesAtTheSameTime(t *testing.T) {
+	for name, tt := range map[string]struct{ steps, sides, rescans string }{
+		"whole":                          {"a:ab b:ab", "", ""},
+		"two steps of a rolling restart": {"a:ab b:ab a:a a:a b:b", "", "a b"},
+		"the second node's scans":        {"a:a a:a b:b b:b", "", "a"},
+		"the first node has stopped":     {"a:a b:b a: b:b", "", ""},
+		"two rolling restarts":           {"a:a b:b a:ab b:ab a:a b:b", "", "a b"},
+		"Mnesia has restarted":           {"a:a b:b a: b:b a:a", "", "a b"},
+		"one scan of each":               {"a:a +b:b", "", "a b"},
+		"two scans of each":              {"a:a +b:b a:a +b:b", "a | b", ""},
+		"one side is scanned more often": {"a:a b:b a:a b:b a:a a:a a:a", "a | b", ""},
+		"another member comes and goes":  {"a:a b:b a:a b:b a:ac a:a", "a | b", ""},
+	} {
+		nodes := []Node{healthyNode("a@h"), healthyNode("b@h")}
+		at := now
+		for step := range strings.FieldsSeq(tt.steps) {
+			step, isConcurrent := strings.CutPrefix(step, "+")
+			if !isConcurrent {
+				at = at.Add(2 * time.Second)
+			}
+			scan := &Scan{At: at.Add(time.Second)}
+			if running := strings.Join(strings.Split(step[2:], ""), " "); running != "" {
+				scan.Database = databaseMember("", "shop", onHost(running), onHost("a b c"), "").Scan.Database
+			}
+			nodes[step[0]-'a'].StoreScan(scan, at)
+		}
+		require.Equal(t, tt.sides, sidesIn(Cluster{Nodes: nodes}), name)
+		var rescans []string
+		for i := range nodes {
+			if nodes[i].MustConfirmSplit(&nodes[1-i]) {
+				rescans = append(rescans, nodes[i].Name)
+			}
+		}
+		require.Equal(t, onHost(tt.rescans), strings.Join(rescans, " "), name)
+		if tt.rescans != "" {
+			gaps := []Gap{{Nodes: []string{"b@h"}, Others: []string{"a@h"}}}
+			require.Equal(t, "a | b", sidesIn(Cluster{Nodes: nodes, Gaps: gaps}), name+", but the nodes aren't connected")
+		}
+	}
+}
+
 // Founders share a database and are split. Then nodes join each side, and some founders stop.
 func TestSidesAreFoundAfterRandomJoinsAndStops(t *testing.T) {
 	for seed := range uint64(50) {

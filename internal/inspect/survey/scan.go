@@ -28,7 +28,7 @@ func scanJob() job {
 			return min(scanInterval, max(pulseInterval, n.Age()/2)), false
 		},
 		run: func(ctx context.Context, s *Survey, n member) (func(*member), error) {
-			var found scanResult
+			found := scanResult{began: time.Now()}
 			variables := map[string]any{"Long": health.LongQueue, "Recent": int64(restartQuietTime / time.Second)}
 			err := s.evaluate(ctx, n.Name, 0, program("scan"), variables, &found)
 			return found.store, err
@@ -39,6 +39,7 @@ func scanJob() job {
 // scanResult is the result of scan.erl.
 type scanResult struct {
 	health.Scan
+	began      time.Time
 	Failed     map[health.Query]string // the reason for each failed query
 	Stopping   bool                    // the node is shutting down
 	Masters    []gen.PID               // the application masters
@@ -62,8 +63,8 @@ func (s *scanResult) store(n *member) {
 		n.Ending = health.Stopped
 		return
 	}
-	n.Scan = s.read()
-	n.Scan.At = time.Now()
+	s.At = time.Now()
+	n.StoreScan(s.read(), s.began)
 	if len(s.Masters) > 0 { // the application controller doesn't reply while it stops an application
 		n.masters = s.Masters
 		n.lostMaster = false

@@ -95,7 +95,7 @@ type member struct {
 	jobs        [jobCount]jobState
 	globalJob   jobState // see Survey.compareNames
 
-	rescan      bool      // an application has stopped since the last scan
+	rescan      bool      // the last scan is out of date, or must be confirmed
 	masters     []gen.PID // the application masters
 	lostMaster  bool      // watch.erl has reported that one of masters has exited
 	supervisors []gen.PID // the supervisors that have recently restarted a child
@@ -238,6 +238,9 @@ func (s *Survey) dispatchAll(ctx context.Context) (isSettled bool) {
 	defer s.mu.Unlock()
 	isSettled = !s.lastPulse.IsZero() && !slices.Contains(s.compared[:], false)
 	for _, n := range s.nodes {
+		for _, other := range s.nodes {
+			n.rescan = n.rescan || n.MustConfirmSplit(&other.Node)
+		}
 		s.dispatch(ctx, n)
 		if n.canBeAssessed() && n.needsMoreResults() {
 			isSettled = false
