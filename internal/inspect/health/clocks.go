@@ -94,6 +94,6 @@ func erlangTimeSkew(v *view, n *Node) []Problem {
 		Note: "clock skew",
 		Why: "The OS clock was changed, or the machine was suspended. Erlang adjusts its time slowly, so timestamps " +
 			"in messages, tokens and logs will be wrong for hours.",
-		Fix: "Restart the node. With erl +C multi_time_warp, Erlang adjusts its time immediately.",
+		restart: "Restart the node. With erl +C multi_time_warp, Erlang adjusts its time immediately.",
 	}}
 }

@@ -84,3 +84,27 @@ func keepOneSide(sides [][]string, discard func(kept, others []string) []step) (
 	}
 	return lines
 }
+
+// completeRemedy adds p.restart to the remedy, or else the reason why its nodes must not be restarted.
+func (p *Problem) completeRemedy(all []Problem) {
+	caution := Caution(all, slices.Concat(p.Nodes, p.restarted))
+	if caution == "" || p.protects != nil {
+		p.Fix = strings.TrimSpace(strings.TrimSpace(p.Fix) + " " + p.restart)
+		return
+	}
+	p.Fix = strings.TrimSpace(caution + " " + p.Fix)
+	if p.restart != "" {
+		p.Run = nil
+	}
+}
+
+// Caution returns the warning with which a remedy for the nodes must begin if one of the problems forbids their restart, or "".
+func Caution(problems []Problem, nodes []string) string {
+	for _, p := range problems {
+		if slices.ContainsFunc(p.protects, func(name string) bool { return slices.Contains(nodes, name) }) {
+			return "First repair the database, as the problem " + p.Kind + " describes. Until then, starting or restarting one of " +
+				"its nodes can discard data, so if you can't wait, copy each node's data directory first."
+		}
+	}
+	return ""
+}

@@ -4,12 +4,14 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -119,6 +121,59 @@ func TestPastingAllCommandsOfProblemDestroysNothing(t *testing.T) {
 			// An interactive zsh takes # for a command that it can't find, but still interprets the rest of the line.
 			require.False(t, strings.ContainsAny(line, ";&|$`<>()\n"), line)
 			require.Zero(t, strings.Count(line, "'")%2, line)
+		}
+	}
+}
+
+func TestNoRemedyRestartsNodeOfSplitDatabase(t *testing.T) {
+	with := func(change func(*Node)) Cluster {
+		return Cluster{Nodes: []Node{healthyNode("a@h", runs("shop", "1")), healthyNode("b@h", change)}}
+	}
+	restarts := regexp.MustCompile(`(?i)\b(re)?start\b|start_app|ensure_all_started`)
+	for name, c := range map[string]Cluster{
+		"two singletons":       compared(DifferenceTime, times(4, "a:a1 b:b1")...),
+		"a missing name":       compared(DifferenceTime, times(4, "a:a1 b:")...),
+		"a stale lock":         compared(DifferenceTime, times(4, "a:a1 b:!a1")...),
+		"silent":               with(eachPulse(func(i int, p *Pulse) { p.Silent = i > 0 })),
+		"at the process limit": with(eachPulse(func(i int, p *Pulse) { p.Silent, p.AtLimit = i > 0, i > 0 })),
+		"atoms":                with(eachPulse(func(_ int, p *Pulse) { p.Atoms.Used = p.Atoms.Limit })),
+		"clock":                with(eachPulse(func(_ int, p *Pulse) { p.Own = time.Hour })),
+		"a failed application": with(func(n *Node) { n.Scan.Applications = []Application{{Name: "shop"}} }),
+		"stopped RabbitMQ":     with(lacks("rabbit")),
+		"a member that is down": {
+			Nodes: with(runs("shop", "1")).Nodes, Gone: []Gone{{Node: "c@h", Ending: Stopped, Overdue: true}},
+		},
+	} {
+		remedy := func(p Problem) string { return p.Fix + strings.Join(p.Run, "\n") }
+		before := Find(c)[0]
+		require.Regexp(t, restarts, remedy(before), name)
+
+		for i, n := range c.Nodes {
+			if n.Scan == nil {
+				c.Nodes[i].Scan = &Scan{}
+			}
+			shares(n.Name, "a@h b@h c@h")(&c.Nodes[i])
+		}
+		require.NotEmpty(t, ofKind(KindSplit, c)[0].Run, name)
+		after := ofKind(before.Kind, c)[0]
+		require.Contains(t, after.Fix, "as the problem split describes", name)
+		require.NotRegexp(t, restarts, remedy(after), name)
+	}
+}
+
+// A restart in Fix would escape completeRemedy. The remedies for databases are the exception, because they are the repairs.
+func TestRemediesDeclareTheirRestarts(t *testing.T) {
+	files, err := filepath.Glob("*.go")
+	require.NoError(t, err)
+	fix := regexp.MustCompile(`(?i)\bfix(:| \+?=) +(.*\+\n)*.*`)
+	for _, name := range files {
+		if strings.HasPrefix(name, "databases") || strings.HasSuffix(name, "_test.go") {
+			continue
+		}
+		source, err := os.ReadFile(name)
+		require.NoError(t, err)
+		for _, text := range fix.FindAllString(string(source), -1) {
+			require.NotRegexp(t, `(?i)restart (it|the|that|them|" \+ (short|v\.short))`, text, name)
 		}
 	}
 }

@@ -13,6 +13,7 @@ func (v *view) repairOf(sides [][]*Node) Problem {
 	for _, side := range sides {
 		p.Nodes = append(p.Nodes, namesOf(side)...)
 		p.Sides = append(p.Sides, namesOf(side))
+		p.protects = slices.Concat(p.protects, namesOf(side), side[0].databaseMembers())
 	}
 	p.Fix = "Choose the side to keep. The other nodes will lose their changes since the split, and the larger side may be the stale " +
 		"one, so compare the data. Don't just restart a node, because that can hide the split while others keep stale data. " +

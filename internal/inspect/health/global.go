@@ -75,7 +75,7 @@ func (v *view) duplicateName(conflicts []Conflict) Problem {
 		Note:  "duplicate name",
 		Why: "The nodes are connected, but global hasn't merged their names, so each side uses its own process. " +
 			"That can happen after a node was paused or cut off.",
-		Fix: "Choose the process to keep, and restart the nodes that use another one. Those nodes lose what they have in memory, " +
+		restart: "Choose the process to keep, and restart the nodes that use another one. Those nodes lose what they have in memory, " +
 			"so save what you need first. Then check whether any work was done twice.",
 	}
 	var hosts []string
@@ -106,8 +106,8 @@ func (v *view) lackingName(conflicts []Conflict) Problem {
 		Note: "lacks a name",
 		Why: "The nodes are connected, but global hasn't merged their names. Calls to the name fail there, and a second process " +
 			"could be started. That can happen after a node was paused or cut off.",
-		Fix: "Restart the nodes that lack the name. They lose what they have in memory, so save what you need first.",
-		Run: option("To restart them", restart(nodes)...),
+		restart: "Restart the nodes that lack the name. They lose what they have in memory, so save what you need first.",
+		Run:     option("To restart them", restart(nodes)...),
 	}
 }
 
@@ -130,8 +130,9 @@ func (c Conflict) stuckNode() string {
 func (v *view) blameServer(p *Problem, busy string) {
 	short := v.shorts([]string{busy})[0]
 	p.Why += " global_name_server on " + short + " is slow or stuck, which delays the merge."
-	p.Fix = "Find out what keeps it busy. If it doesn't recover, restart " + short + ", which loses what it has in memory. " +
-		"Check whether any work was done twice."
+	p.Fix = "Find out what keeps it busy."
+	p.restart = "If it doesn't recover, restart " + short + ", which loses what it has in memory. Check whether any work was done twice."
+	p.restarted = []string{busy}
 	p.Run = slices.Concat(command("gonode top %s --sort messages", busy), option("To restart it", restart([]string{busy})...))
 }
 
@@ -139,7 +140,8 @@ func (v *view) blameServer(p *Problem, busy string) {
 func (v *view) blameLock(p *Problem, stuck string) {
 	short := v.shorts([]string{stuck})[0]
 	p.Why += " A lock of global is stuck on " + short + ", which blocks the merge."
-	p.Fix = "Restart " + short + ", which releases the lock. It loses what it has in memory, so save what you need first. " +
+	p.restarted = []string{stuck}
+	p.restart = "Restart " + short + ", which releases the lock. It loses what it has in memory, so save what you need first. " +
 		"If a name still has two processes then, global kills one of them. Check whether any work was done twice."
 	p.Run = option("To restart it", restart([]string{stuck})...)
 }

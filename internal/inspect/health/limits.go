@@ -22,17 +22,18 @@ const (
 
 // A limit describes a fixed-size VM table, such as the atom table.
 type limit struct {
-	kind     string
-	usage    func(Pulse) Usage
-	why, fix string
+	kind              string
+	usage             func(Pulse) Usage
+	why, fix, restart string
 }
 
 var fixedLimits = []limit{
 	{
-		kind:  KindAtoms,
-		usage: func(p Pulse) Usage { return p.Atoms },
-		why:   "At the limit, the node crashes. Atoms are never freed.",
-		fix:   "Restart the node soon, and look for code that creates atoms from input, such as binary_to_atom or String.to_atom.",
+		kind:    KindAtoms,
+		usage:   func(p Pulse) Usage { return p.Atoms },
+		why:     "At the limit, the node crashes. Atoms are never freed.",
+		fix:     "Look for code that creates atoms from input, such as binary_to_atom or String.to_atom.",
+		restart: "Restart the node soon.",
 	},
 	{
 		kind:  KindProcesses,
@@ -100,7 +101,7 @@ func limits(v *view, n *Node) (found []Problem) {
 		if level == "" {
 			continue
 		}
-		p := v.nearLimit(n, l.usage(last), l.kind, Problem{Kind: l.kind, Level: level, Why: l.why, Fix: l.fix})
+		p := v.nearLimit(n, l.usage(last), l.kind, Problem{Kind: l.kind, Level: level, Why: l.why, Fix: l.fix, restart: l.restart})
 		if fullIn > 0 {
 			p.Why += " At the current rate, the limit will be reached in " + duration(fullIn) + "."
 		}

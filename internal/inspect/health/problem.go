@@ -121,6 +121,12 @@ type Problem struct {
 
 	delay time.Duration // how long the problem must last before it opens an incident
 
+	// A remedy that starts or restarts a node or its database goes into restart instead of Fix. Find leaves it and Run out
+	// if another problem protects the node; see completeRemedy.
+	restart   string
+	restarted []string // the nodes that restart is about, besides Nodes
+	protects  []string // the nodes whose restart can discard data until this problem is repaired
+
 	many string // replaces Text in a merged problem, after the node names: "are overloaded"
 
 	// about tells problems of one kind apart: it names the alarm, process or queue, for example. It must not change while the
@@ -133,18 +139,21 @@ type Problem struct {
 // is listed once per node; Merge combines those entries.
 func Find(c Cluster) []Problem {
 	all := newView(c)
-	bad, warnings := []Problem{}, []Problem{}
+	var found []Problem
 	for _, r := range all.rules {
-		for _, p := range r.find(all.answering(r.needs)) {
-			p.makePrintable()
-			if all.isOnShell(p) { // it doesn't affect the application
-				p.Level = Warn
-			}
-			if p.Level == Warn {
-				warnings = append(warnings, p)
-			} else {
-				bad = append(bad, p)
-			}
+		found = append(found, r.find(all.answering(r.needs))...)
+	}
+	bad, warnings := []Problem{}, []Problem{}
+	for _, p := range found {
+		p.completeRemedy(found)
+		p.makePrintable()
+		if all.isOnShell(p) { // it doesn't affect the application
+			p.Level = Warn
+		}
+		if p.Level == Warn {
+			warnings = append(warnings, p)
+		} else {
+			bad = append(bad, p)
 		}
 	}
 	return append(bad, warnings...)

@@ -121,6 +121,10 @@ func (s *Survey) compareRows(ctx context.Context) (age time.Duration, differs bo
 	defer s.mu.Unlock()
 	for name, n := range s.nodes {
 		n.Copies = copies[name]
+		// A split must be known before another problem pages with a remedy that restarts a node.
+		if n.Copies != nil && n.Scan != nil && n.Scan.Database != nil && !n.Scan.Database.Raft {
+			n.rescan = n.rescan || !slices.Equal(n.Copies.Running, n.Scan.Database.Running)
+		}
 	}
 	s.rows.Update(time.Now(), copies)
 	return s.rows.Oldest()
