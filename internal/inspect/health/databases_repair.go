@@ -15,9 +15,10 @@ func (v *view) repairOf(sides [][]*Node) Problem {
 		p.Sides = append(p.Sides, namesOf(side))
 		p.protects = slices.Concat(p.protects, namesOf(side), side[0].databaseMembers())
 	}
-	p.Fix = "Choose the side to keep. The other nodes will lose their changes since the split, and the larger side may be the stale " +
-		"one, so compare the data. Don't just restart a node, because that can hide the split while others keep stale data. " +
-		"Back up each side, remove the # from the steps for one side, run them in order, and check again. " + backupLimit(first)
+	p.Fix = "First stop all writes, but keep the nodes running: the sides diverge even while they are connected, and a backup lacks " +
+		"later changes. Then back up each side, and choose the one to keep. The other nodes will lose their changes since the split, " +
+		"and the larger side may be the stale one, so compare the data. Don't just restart a node, because that can hide the split " +
+		"while others keep stale data. Remove the # from the steps for one side, run them in order, and check again. " + backupLimit(first)
 	discard := v.reloadMnesia
 	if first.runs("rabbit") {
 		discard = restartRabbitMQ
@@ -78,7 +79,7 @@ func rejoin(n, member *Node) []string {
 			risky("rabbitmqctl -n %s start_app", n.Name),
 		)
 	case "ejabberd":
-		return option(title, risky("ejabberdctl --node %s join_cluster %s", n.Name, member.Name))
+		return option(title, risky("ejabberdctl --no-timeout --node %s join_cluster %s", n.Name, member.Name))
 	}
 	return nil
 }
@@ -110,7 +111,9 @@ func backups(nodes []*Node) (commands []string) {
 // backupLimit returns a sentence about what the backup of n lacks or needs, followed by a space.
 func backupLimit(n *Node) string {
 	if n.runs("rabbit") {
-		return "The backup has only definitions, so consume or shovel the messages that you need. "
+		return "The backup has only definitions, for rabbitmqctl import_definitions, so consume or shovel the messages that you need. " +
+			"A packaged rabbitmqctl writes it into RabbitMQ's home directory. "
 	}
-	return "A backup goes into Mnesia's directory, so first check that its disk has room for a copy of all tables. "
+	return "A backup goes into Mnesia's directory, so first check that its disk has room for a copy of all tables. " +
+		"mnesia:traverse_backup/6 reads it, and mnesia:restore/2 writes its rows over the current ones. "
 }

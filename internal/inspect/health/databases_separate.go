@@ -69,8 +69,8 @@ func (v *view) separate(sides [][]*Node, table string) Problem {
 		delay:  settleTime,
 		Why: "They have probably created their databases before they were connected, and Mnesia never merges two databases." +
 			v.compareRows(sides),
-		Fix: "Unless that is intended, back up each database, and choose the one to keep. Then stop the other nodes, move their " +
-			"Mnesia directories away, and start them again. To prevent a second database, start Mnesia only after await_cluster.",
+		Fix: "Unless that is intended, stop all writes, back up each database, and choose the one to keep. Then stop the other nodes, " +
+			"move their Mnesia directories away, and let them join that database as new nodes.",
 		Run: backups(firstOfEach(sides)),
 	}
 	for _, side := range sides {

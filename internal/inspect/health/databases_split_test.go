@@ -204,6 +204,7 @@ func TestSplitHasRepairForEachSide(t *testing.T) {
 		p := ofKind(KindSplit, Cluster{Nodes: nodes})[0]
 		require.Regexp(t, `c@h .*(backup|export_definitions)`, p.Run[0], application)
 		require.Regexp(t, `a@h .*(backup|export_definitions)`, p.Run[1], application)
+		require.Regexp(t, "^First stop all writes.*(mnesia:restore|import_definitions)", p.Fix, application)
 		require.Contains(t, p.Fix, "Don't just restart a node", application)
 	}
 }
