@@ -322,7 +322,7 @@ func (s *Survey) Cluster() (health.Cluster, []health.Change, time.Time) {
 	c.Unequal = s.rows.Lasting(s.observationTime())
 	for _, name := range slices.Sorted(maps.Keys(s.nodes)) {
 		n := s.nodes[name].Node
-		n.Temporary = s.membership.IsTemporary(name)
+		n.Temporary = s.membership.IsTemporary(name, now)
 		n.ErrorRate = s.cfg.ErrorRate
 		c.Nodes = append(c.Nodes, n)
 	}
