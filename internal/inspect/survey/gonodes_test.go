@@ -10,6 +10,7 @@ import (
 	"ergo.services/ergo/gen"
 	"github.com/stretchr/testify/require"
 
+	"gonode/etf"
 	"gonode/internal/format/contract"
 	"gonode/internal/inspect/health"
 	"gonode/node"
@@ -260,4 +261,22 @@ func processCount(t *testing.T, n *node.Node) int {
 	pids, err := n.Runtime().ProcessList()
 	require.NoError(t, err)
 	return len(pids)
+}
+
+func TestAnyAnswerCountsAsAnswer(t *testing.T) {
+	for name, answer := range map[string]any{
+		"an exception": etf.Tuple{[]byte("NoSuchModule"), map[string]int{}},
+		"an atom":      gen.Atom("undefined"),
+		"a list":       etf.List{1, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withWatcher(t, func(t *testing.T, w *watcher) {
+				py := nodetest.Start(t, func(c *node.Config) { c.Name = "py@127.0.0.1" })
+				require.NoError(t, py.Export("lists", "zipwith3", func(_, _, _, _ etf.Raw) any { return answer }))
+				require.NoError(t, py.Connect(t.Context(), w.Name()))
+				require.Empty(t, w.after(time.Minute))
+				w.survey.with(py.Name(), func(n *member) { require.True(t, n.Opaque) })
+			})
+		})
+	}
 }
