@@ -44,8 +44,13 @@ func TestClusterOfGoNodeIsChecked(t *testing.T) {
 			require.NoError(t, observe.Serve(peer, observe.Options{}))
 			require.NoError(t, seed.Connect(t.Context(), peer.Name()))
 			lines, found := examine(t, 20*time.Second, seed.Name())
+			if isHidden {
+				require.Equal(t, "note mesh seed@127.0.0.1 hidden", lines[0])
+				lines, found = lines[1:], found[1:]
+			}
 			require.Equal(t, []string{"ok mesh", "ok health"}, lines)
 			require.Contains(t, found[0].Text, peer.Name())
+			require.Equal(t, !isHidden, strings.Contains(found[0].Text, seed.Name()), "only visible nodes are counted")
 			require.Contains(t, found[1].Text, "1 Go node is responding")
 		})
 	}
