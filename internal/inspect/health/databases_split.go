@@ -74,14 +74,8 @@ func (n *Node) StoreScan(scan *Scan, began time.Time) {
 
 // runsWithout reports whether n doesn't replicate with other, which is a member of the same database.
 func (n *Node) runsWithout(other *Node) bool {
-	if n.scannedBefore(other.started()) {
-		return false // an older scan says nothing about a restarted node
-	}
-	isScanFrozen := n.Ending != "" || n.IsSilent()
-	if isScanFrozen && !n.knows(other) {
-		return false // other may have joined since the scan, to replace n
-	}
-	return !slices.Contains(n.Scan.Database.Running, other.Name)
+	isOutdated := n.scannedBefore(other.started()) // an older scan says nothing about a restarted node
+	return !isOutdated && !slices.Contains(n.Scan.Database.Running, other.Name)
 }
 
 // sidesOf groups the nodes of a partitioned database into sides whose data has diverged, the smallest side first. Mnesia doesn't

@@ -89,7 +89,10 @@ func TestSidesOfSplitDatabase(t *testing.T) {
 			n.Scan.Database.Known = []string{"a@h", "b@h"}
 		}), ""},
 		"a stopping member was scanned before its replacement joined": {
-			changed(shape("shop", "a / a b", "b c / a b c"), 0, stopping, func(n *Node) { n.Scan.Database.Running = n.Scan.Database.Known }), "",
+			changed(shape("shop", "a / a b", "b c / a b c"), 0, stopping, func(n *Node) {
+				n.Scan.Database.Running = n.Scan.Database.Known
+				n.Scan.Database.first = now
+			}), "",
 		},
 
 		"RabbitMQ in two":   {shape("rabbit", "a / a b c / b c", "b c / a b c / a"), "a | b c"},

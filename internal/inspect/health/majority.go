@@ -100,8 +100,8 @@ func (v *view) majorityProblem(q quorum, running, lost []string) Problem {
 		Nodes:  running,
 		Text: fmt.Sprintf("%s has lost its majority: only %d of its %d nodes %s running (%s)", q.name, len(running), len(q.members),
 			plural(int64(len(running)), "is", "are"), list(v.shorts(running))),
-		Note: "no majority",
-		Why:  q.effect + " until more than half of the nodes are running.",
-		Fix:  "Start " + q.name + " on " + list(v.shorts(lost)) + ".",
+		Note:    "no majority",
+		Why:     q.effect + " until more than half of the nodes are running.",
+		restart: "Start " + q.name + " on " + list(v.shorts(lost)) + ".",
 	}
 }

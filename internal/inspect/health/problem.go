@@ -139,24 +139,20 @@ type Problem struct {
 // is listed once per node; Merge combines those entries.
 func Find(c Cluster) []Problem {
 	all := newView(c)
-	var found []Problem
+	found := []Problem{}
 	for _, r := range all.rules {
 		found = append(found, r.find(all.answering(r.needs))...)
 	}
-	bad, warnings := []Problem{}, []Problem{}
-	for _, p := range found {
+	for i := range found {
+		p := &found[i]
 		p.completeRemedy(found)
 		p.makePrintable()
-		if all.isOnShell(p) { // it doesn't affect the application
+		if all.isOnShell(*p) { // it doesn't affect the application
 			p.Level = Warn
 		}
-		if p.Level == Warn {
-			warnings = append(warnings, p)
-		} else {
-			bad = append(bad, p)
-		}
 	}
-	return append(bad, warnings...)
+	slices.SortStableFunc(found, func(a, b Problem) int { return cmp.Compare(a.Level, b.Level) }) // Bad sorts before Warn
+	return found
 }
 
 func (p *Problem) makePrintable() {

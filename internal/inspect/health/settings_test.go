@@ -37,7 +37,7 @@ func TestStoppedApplicationsAreReported(t *testing.T) {
 			n.Scan.Starting = []string{"shop"}
 		})}, nil},
 		{"it takes long to start", []Node{healthyNode("web1@h", func(n *Node) { n.Scan.Starting = []string{"rabbit"} })},
-			[]string{"warn: web1 is still starting rabbit"}},
+			[]string{"bad: web1 is still starting rabbit"}},
 		{"maintenance", []Node{healthyNode("rabbit@a", func(n *Node) { n.Scan.Drained = true })},
 			[]string{"warn: RabbitMQ on rabbit is in maintenance mode"}},
 	})
