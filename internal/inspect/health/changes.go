@@ -74,15 +74,11 @@ func cpuUsage(first, last Pulse) *float64 {
 // mainApplication picks a well-known application, such as rabbit, from names. If there is none, it returns the first name,
 // or "" if names is empty.
 func mainApplication(names []string) string {
-	for _, name := range names {
-		if slices.Contains(products, name) {
-			return name
-		}
-	}
 	if len(names) == 0 {
 		return ""
 	}
-	return names[0]
+	product := slices.IndexFunc(names, func(name string) bool { return slices.Contains(products, name) })
+	return names[max(product, 0)]
 }
 
 // product returns the name and version of an Erlang node's main application.

@@ -59,12 +59,7 @@ func (m *member) looksLikeScript(hasApplications bool) bool {
 
 // hasSuccessor reports whether a node has come up that may be the real one of the script's host.
 func (r *Membership) hasSuccessor(script *member) bool {
-	for _, m := range r.present {
-		if r.isNeighbor(m, script) && m.mayFollow(script) {
-			return true
-		}
-	}
-	return false
+	return some(maps.Values(r.present), func(m *member) bool { return r.isNeighbor(m, script) && m.mayFollow(script) })
 }
 
 // isNeighbor reports whether m is present on the host of the lost node, and isn't the monitoring node.
