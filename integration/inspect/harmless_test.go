@@ -23,7 +23,7 @@ func TestQueriesStayWithinMemoryBudget(t *testing.T) {
 		s := survey.New(survey.Config{Node: c.GoNode("inspector", harness.Quietly), Seed: shop.Name(), NoTrace: true})
 		s.Examine(t.Context())
 		found, _, _ := s.Cluster()
-		_, notChecked := health.Checked(found)
+		notChecked := health.ExtentOf(found).NotChecked
 		require.NotContains(t, notChecked, "memory")
 
 		var inside health.Inside
@@ -43,7 +43,7 @@ func TestQueryThatExceedsMemoryBudgetIsStopped(t *testing.T) {
 	needs.Long(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
 		harness.Eval(t, c.Beam("shop"), "ok", "gonode_rabbit:load_greedy_check(), gonode_rabbit:start()")
-		_, notChecked := health.Checked(examine(c, "shop"))
+		notChecked := health.ExtentOf(examine(c, "shop")).NotChecked
 		require.Contains(t, notChecked, "the query needs too much of the node's memory")
 	})
 }
@@ -91,7 +91,7 @@ func TestServerInPlaceOfSupervisorGetsNoMessage(t *testing.T) {
 		harness.Eval(t, shop, "ok", "gonode_inspected:run({gonode_inspected, server, [sweeper]})")
 		harness.Eval(t, shop, "1", `Tracer = spawn(timer, sleep, [infinity]), register(tracer, Tracer),
 			erlang:trace(whereis(sweeper), true, ['receive', {tracer, Tracer}])`)
-		_, notChecked := health.Checked(examine(c, "shop"))
+		notChecked := health.ExtentOf(examine(c, "shop")).NotChecked
 		require.NotContains(t, notChecked, "restarts")
 		harness.Eval(t, shop, "{message_queue_len,0}", "process_info(whereis(tracer), message_queue_len)")
 	})
@@ -128,7 +128,7 @@ func TestSupervisorWithLargeHeapIsUnchecked(t *testing.T) {
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
 		harness.Eval(t, c.Beam("shop"), "ok", `Start = {gonode_crashes, crasher, [infinity, lists:seq(1, 200000)]},
 			gonode_crashes:run(#{}, [#{id => index, start => Start}])`)
-		_, notChecked := health.Checked(examine(c, "shop"))
+		notChecked := health.ExtentOf(examine(c, "shop")).NotChecked
 		require.Contains(t, notChecked, "is too large to query")
 	})
 }
@@ -141,7 +141,7 @@ func TestSupervisorThatIsSlowOnceIsUncheckedButNoProblem(t *testing.T) {
 			gonode_crashes:run(#{}, [#{id => repo, start => {gonode_inspected, blocks_on_restart, []}}])`)
 		harness.EvalWithin(t, shop, "true", "is_pid(whereis(starting))")
 		found := examine(c, "shop")
-		_, notChecked := health.Checked(found)
+		notChecked := health.ExtentOf(found).NotChecked
 		require.Regexp(t, `restarts on shop \(the supervisor .* is busy\)`, notChecked)
 		require.Empty(t, report(health.Find(found)))
 	})
@@ -212,7 +212,7 @@ func TestRestartsOfTooManyChildrenAreUnchecked(t *testing.T) {
 			gonode_crashes:run(#{intensity => 1000, period => 5}, [#{id => 0, start => {gonode_inspected, sibling, []}} |
 				[#{id => N, start => {gonode_crashes, crasher, [infinity, never]}} || N <- lists:seq(1, 100)]])`)
 		harness.Eventually(t, "restarts aren't checked", func() bool {
-			_, notChecked := health.Checked(examine(c, "shop"))
+			notChecked := health.ExtentOf(examine(c, "shop")).NotChecked
 			return strings.Contains(notChecked, "has too many children")
 		})
 	})

@@ -73,7 +73,7 @@ func TestOutagesAreFoundBySymptoms(t *testing.T) {
 		}
 		requireReports(c, "the survey", want, func() string {
 			found := examine(c, "shop")
-			_, notChecked := health.Checked(found)
+			notChecked := health.ExtentOf(found).NotChecked
 			text := report(health.Find(found)) + notChecked
 			require.NotContains(t, text, "s3cret")
 			require.NotContains(t, text, "bad waiting: ", "a steady group may consist of idle workers")

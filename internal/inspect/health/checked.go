@@ -111,17 +111,11 @@ func (n *Node) isReachable() bool {
 	return responded || n.Outcomes[QueryPulse].State == Failed
 }
 
-// Checked returns a sentence that lists what was checked on all nodes, and text that lists what wasn't, or can't be judged
-// yet. notChecked is empty if nothing was left out.
-func Checked(c Cluster) (checked, notChecked string) {
-	e := ExtentOf(c)
-	return e.Checked, e.NotChecked
-}
-
 // Extent describes how much of a cluster was checked.
 type Extent struct {
-	Areas               []string // what was checked on all nodes
-	Checked, NotChecked string   // the results of [Checked]
+	Areas      []string // what was checked on all nodes
+	Checked    string   // a sentence that lists them
+	NotChecked string   // what wasn't checked, or can't be judged yet; empty if nothing was left out
 }
 
 // ExtentOf returns how much of c was checked.

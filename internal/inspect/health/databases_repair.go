@@ -24,7 +24,6 @@ func (v *view) repairOf(sides [][]*Node) Problem {
 		discard = restartRabbitMQ
 		p.Fix += "If a command hangs, restart that node."
 	}
-	p.Fix = strings.TrimSpace(p.Fix)
 	p.Run = slices.Concat(backups(firstOfEach(sides)), keepOneSide(p.Sides, discard))
 	return p
 }

@@ -95,8 +95,7 @@ func (v *view) lackingName(conflicts []Conflict) Problem {
 	for _, c := range conflicts {
 		nodes = append(nodes, c.Others...)
 	}
-	slices.Sort(nodes)
-	nodes = slices.Compact(nodes)
+	nodes = slices.Compact(slices.Sorted(slices.Values(nodes)))
 	c := conflicts[0]
 	return Problem{
 		Level: Warn,

@@ -24,17 +24,19 @@ func TestWhatAGraceHidesIsNotCalledChecked(t *testing.T) {
 	} {
 		c := Cluster{Nodes: []Node{old, healthyNode("web2@h", justStarted, tt.change)}}
 		require.Empty(t, Find(c), tt.want)
-		checked, notChecked := Checked(c)
+		extent := ExtentOf(c)
+		checked, notChecked := extent.Checked, extent.NotChecked
 		require.NotContains(t, checked, tt.area)
 		require.Equal(t, "Too early to judge, because nodes have started recently: "+tt.want+".", notChecked)
 
 		c = c.aged(longestGrace)
 		require.Equal(t, []string{tt.want}, texts(Find(c)))
-		_, notChecked = Checked(c)
+		notChecked = ExtentOf(c).NotChecked
 		require.Empty(t, notChecked)
 	}
 
-	checked, notChecked := Checked(Cluster{Nodes: []Node{old, healthyNode("web2@h", justStarted, runs("shop", "1.0.0"))}})
+	extent := ExtentOf(Cluster{Nodes: []Node{old, healthyNode("web2@h", justStarted, runs("shop", "1.0.0"))}})
+	checked, notChecked := extent.Checked, extent.NotChecked
 	require.Contains(t, checked, "versions")
 	require.Empty(t, notChecked)
 }

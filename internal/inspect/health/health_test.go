@@ -43,7 +43,7 @@ func verdicts(n Node) (all []string) {
 }
 
 func checked(c Cluster) string {
-	text, _ := Checked(c)
+	text := ExtentOf(c).Checked
 	return text
 }
 
@@ -363,7 +363,8 @@ func TestIncompleteQueriesAreNotListedAsChecked(t *testing.T) {
 			if !r.covers(&c.Nodes[1]) {
 				continue
 			}
-			yes, no := Checked(c)
+			extent := ExtentOf(c)
+			yes, no := extent.Checked, extent.NotChecked
 			require.NotRegexp(t, "Checked:.* "+r.area+"(,| and|\\.)", yes)
 			require.Contains(t, no, r.area+" on b (it timed out)")
 			require.Equal(t, KindUnchecked, Find(c)[0].Kind)
@@ -371,7 +372,7 @@ func TestIncompleteQueriesAreNotListedAsChecked(t *testing.T) {
 	}
 
 	old := with(Outcome{Skipped, "that needs OTP 27"}, QueryErrors)
-	_, no := Checked(old)
+	no := ExtentOf(old).NotChecked
 	require.Equal(t, "Not checked: logged errors on b (that needs OTP 27).", no)
 	require.Empty(t, Find(old), "a skipped query is not a problem")
 

@@ -16,7 +16,8 @@ func (r *Membership) sortOutScripts(now time.Time) {
 		if now.Sub(lost.left) > restartTime || !r.mayBeScript(lost) {
 			continue
 		}
-		if r.hasSuccessor(lost) {
+		isSuccessor := func(m *member) bool { return r.isNeighbor(m, lost) && m.mayFollow(lost) }
+		if some(maps.Values(r.present), isSuccessor) {
 			lost.visitor = true
 			lost.excused = true
 			delete(r.crashes, lost.node.Name)
@@ -55,11 +56,6 @@ func (r *Membership) mayBeScript(lost *member) bool {
 func (m *member) looksLikeScript(hasApplications bool) bool {
 	isStarting := m.node.Scan != nil && len(m.node.Scan.Starting) > 0
 	return m.applications == nil && !isStarting && m.isShell(hasApplications)
-}
-
-// hasSuccessor reports whether a node has come up that may be the real one of the script's host.
-func (r *Membership) hasSuccessor(script *member) bool {
-	return some(maps.Values(r.present), func(m *member) bool { return r.isNeighbor(m, script) && m.mayFollow(script) })
 }
 
 // isNeighbor reports whether m is present on the host of the lost node, and isn't the monitoring node.

@@ -26,7 +26,7 @@ func TestNodeWithoutRPCIsNeverAProblem(t *testing.T) {
 			}
 			c, _, _ := s.Cluster()
 			c.Self = from.Name()
-			checked, _ := health.Checked(c)
+			checked := health.ExtentOf(c).Checked
 			return checked
 		}
 		for range health.ManyRestarts + 1 {
