@@ -12,6 +12,7 @@ import (
 
 	"gonode/integration/beam"
 	"gonode/integration/harness"
+	"gonode/integration/manual"
 	"gonode/integration/needs"
 	"gonode/internal/inspect/health"
 )
@@ -170,8 +171,13 @@ func TestSplitWithLateJoinersOnBothSidesIsRepaired(t *testing.T) {
 		d.requireKeys("d", "[1]")
 		d.write("c", 4)
 		d.requireKeys("d", "[1,4]")
-		harness.Eval(t, d.nodes["a"], "[{carts,2},{carts,3},{orders,2},{orders,3}]", `{ok, Rows} = mnesia:traverse_backup(%q, mnesia_backup,
-			none, read_only, fun(Row, Rows) -> {[], [Row | Rows]} end, []), lists:sort([{Table, Key} || {Table, Key, x} <- Rows])`, backups[0])
+
+		snippets := manual.Blocks(harness.ReadFile(t, "docs/troubleshooting.md"), "erlang")
+		read, restore := snippets[0], snippets[1]
+		harness.Eval(t, d.nodes["b"], "[{carts,2},{carts,3},{orders,2},{orders,3}]",
+			"File = %q, %s, lists:sort([{Table, Key} || {Table, Key, x} <- Rows])", backups[0], read)
+		harness.Eval(t, d.nodes["b"], "ok", "File = %q, %s, ok", backups[0], restore)
+		d.requireKeys("c", "[1,2,3,4]")
 	})
 }
 

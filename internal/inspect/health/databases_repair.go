@@ -114,5 +114,5 @@ func backupLimit(n *Node) string {
 			"A packaged rabbitmqctl writes it into RabbitMQ's home directory. "
 	}
 	return "A backup goes into Mnesia's directory, so first check that its disk has room for a copy of all tables. " +
-		"mnesia:traverse_backup/6 reads it, and mnesia:restore/2 writes its rows over the current ones. "
+		"mnesia:traverse_backup/6 reads it, and mnesia:restore/2 with keep_tables writes its rows over the current ones. "
 }
