@@ -50,7 +50,6 @@ slow_tests=(
   # Long stories and random faults
   ./integration/cluster:TestEndurance
   ./integration/cluster:TestGonodeEventsSurvivesRandomFaults
-  ./integration/cluster:TestMnesiaExampleSurvivesRoutineOperations
   ./integration/cluster:TestNormalDayReportsNothing
   ./integration/cluster:TestRecommendedSetUpsPageOnlyForCrash
   ./integration/cluster:TestSubscribersKeepCorrectNodeListUnderChurn
@@ -60,7 +59,6 @@ slow_tests=(
   ./integration/cluster:TestFormHealsBeyondPromisedDistance
   ./integration/cluster:TestFormJoinsNodeOnceItIsAllowed
   ./integration/cluster:TestFormSurvivesLostNodeList
-  ./integration/cluster:TestMnesiaExampleSurvivesRareFaults
   ./integration/inspect:TestTwoSingletonsPage
   # Many nodes, or much data
   ./integration/inspect:TestOneDuplicateAmongManyNamesIsFoundWithinMemoryBudget
