@@ -46,8 +46,7 @@ func (d *Doctor) surveyCluster(ctx context.Context, from *node.Node, targets []s
 }
 
 // healthFindings converts the problems of the cluster to findings, with the same wording as on the dashboard.
-func healthFindings(c health.Cluster) []Finding {
-	var found []Finding
+func healthFindings(c health.Cluster) (found []Finding) {
 	for _, p := range health.Find(c) {
 		if p.Kind == health.KindGap {
 			continue // Doctor.mesh reports gaps in more detail

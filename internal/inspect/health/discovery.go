@@ -8,8 +8,7 @@ import (
 var discoveryRule = rule{kinds: []string{KindDiscovery, KindNoStrategy}, find: sources}
 
 // sources reports failing discovery sources. It also warns if no discovery strategy is configured.
-func sources(v *view) []Problem {
-	var found []Problem
+func sources(v *view) (found []Problem) {
 	for _, name := range slices.Sorted(maps.Keys(v.Sources)) {
 		found = append(found, Problem{
 			Kind:  KindDiscovery,
