@@ -35,12 +35,13 @@ type streamBudget struct {
 
 	turn chan struct{} // a semaphore, held by the iterator that is starting; see awaitTurn
 
-	mu         sync.Mutex
-	held       int           // number of leases that are held
-	closing    int           // number of leases whose streams are closed, but whose functions haven't returned yet
-	waiting    int           // number of new streams that are waiting for one of those leases to be released
-	extensions int           // total bytes by which windows are extended; see lease.extend
-	released   chan struct{} // closed when the next lease is released; nil if no stream is waiting
+	mu       sync.Mutex
+	held     int           // number of leases that are held
+	closing  int           // number of leases whose streams are closed, but whose functions haven't returned yet
+	waiting  int           // number of new streams that are waiting for one of those leases to be released
+	released chan struct{} // closed when the next lease is released; nil if no stream is waiting
+
+	readerExtensions, iteratorExtensions int // total bytes by which windows are extended; see lease.extend
 }
 
 // isPlentiful reports whether the streams use so little memory that their windows may grow.
@@ -96,7 +97,8 @@ type lease struct {
 	buffer  int // current buffer size in bytes
 	unread  int // bytes of buffered items
 
-	extension int // bytes that are added to the window
+	isReader  bool // the stream comes from an io.Reader
+	extension int  // bytes that are added to the window
 }
 
 // acquire reserves a slot and the initial memory for a stream, unless the lease is already held. If the budget is exhausted,
@@ -134,8 +136,8 @@ func (l *lease) widen(window int) bool {
 	return l.fit(window)
 }
 
-// maxExtensions limits the total of all window extensions, in bytes. With little memory, the limit is 1/32 of the
-// streams' share.
+// maxExtensions limits the total of the readers' window extensions, in bytes. With little memory, the limit is 1/32 of the
+// streams' share. Iterators get as much again, so that a few of them can't slow down every file.
 const maxExtensions = 4 << 20
 
 // extend sets the extension of the window, or as much of it as the other streams leave room for. Extensions have a small allowance
@@ -148,9 +150,13 @@ func (l *lease) extend(extension int) {
 	allowance := min(maxExtensions, b.memory.Limit()/32)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	others := b.extensions - l.extension
+	total := &b.iteratorExtensions
+	if l.isReader {
+		total = &b.readerExtensions
+	}
+	others := *total - l.extension
 	l.extension = min(extension, max(allowance-others, 0))
-	b.extensions = others + l.extension
+	*total = others + l.extension
 }
 
 // fit makes the buffers large enough for an item. It returns false if the other streams use too much memory to allow that.
