@@ -36,7 +36,7 @@ type request struct {
 	options options
 }
 
-// options determine which events a subscriber receives, and in which format; see docs/reference.md.
+// options determine which events a subscriber receives, and in which format; see docs/events.md.
 type options struct {
 	replay   bool
 	visitors bool

@@ -34,7 +34,7 @@ import (
 // wait as well. Subscribers with the option connection_id are still told about each connection. So are all subscribers if the
 // node's epmd module reuses creations, because a restart can't be ruled out then.
 //
-// docs/reference.md lists the server's requests and options, and docs/events.md shows how to subscribe.
+// docs/events.md shows how to subscribe, and lists the server's requests and options.
 func NewServer(hub *Hub) gen.ProcessFactory {
 	return func() gen.ProcessBehavior { return &server{hub: hub} }
 }

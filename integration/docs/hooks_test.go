@@ -14,11 +14,11 @@ import (
 	"gonode/integration/needs"
 )
 
-// The test runs the first hook in docs/events.md beside one that records every nodedown.
+// The test runs the first hook in docs/hooks.md beside one that records every nodedown.
 func TestHookExampleDoesNotRunWhenGoNodeStops(t *testing.T) {
 	needs.Docs(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
-		example, _, _ := strings.Cut(manual.Blocks(harness.ReadFile(t, "docs/events.md"), "sh")[0], "\n")
+		example, _, _ := strings.Cut(manual.Blocks(harness.ReadFile(t, "docs/hooks.md"), "sh")[0], "\n")
 		dir := t.TempDir()
 		read := func(name string) string {
 			text, _ := os.ReadFile(filepath.Join(dir, name)) // it doesn't exist until the hook has run

@@ -3,7 +3,7 @@
 // endpoint that reconfigures or controls a node, and its responses don't include the cookie or the secrets in the
 // configuration.
 //
-// docs/deployment.md describes the probes, and docs/reference.md the other routes and the event stream.
+// docs/deployment.md describes the probes, and docs/http.md the other routes and the event stream.
 //
 // A gap is a pair of node groups that aren't connected to each other, even though this node is connected to both. Gaps
 // are found by querying the nodes periodically, and exclude nodes that came up in the last 10 seconds.

@@ -4,5 +4,5 @@
 // own queue and workers, so a hook that hangs delays neither the node nor other hooks. When a queue is full, events are
 // coalesced by node, and the skipped events are counted.
 //
-// docs/reference.md lists the events, the variables that a program receives, and the headers and retries of webhooks.
+// docs/hooks.md lists the events, the variables that a program receives, and the headers and retries of webhooks.
 package hooks

@@ -185,7 +185,7 @@ func TestSplitHookSpecs(t *testing.T) {
 }
 
 func TestReferenceListsAllEventsAndVariables(t *testing.T) {
-	reference, err := os.ReadFile("../../../docs/reference.md")
+	reference, err := os.ReadFile("../../../docs/hooks.md")
 	require.NoError(t, err)
 	for _, item := range append(eventjson.Selectable(), new(activeHook).environment(eventjson.Event{}, 0)...) {
 		name, _, _ := strings.Cut(item, "=")

@@ -66,7 +66,7 @@ func (h *activeHook) findProgram(ctx context.Context) error {
 	return nil
 }
 
-// environment returns the GONODE_EVENT variables that are listed in docs/reference.md.
+// environment returns the GONODE_EVENT variables that are listed in docs/hooks.md.
 func (h *activeHook) environment(ev eventjson.Event, members int) []string {
 	env := []string{"GONODE_EVENT=" + ev.Name}
 	variables := map[string]string{

@@ -59,7 +59,7 @@ func Run(a *cli.App) *cobra.Command {
 or leaves. The node leaves the cluster cleanly on SIGINT and SIGTERM, and when the reader of its output exits.` +
 		service.SettingsHelp + `
 
-docs/reference.md lists the events of hooks, their variables, and the signature of webhooks.
+docs/hooks.md lists the events of hooks, their variables, and the signature of webhooks.
 
 With --demo, run three nodes on the loopback interface instead. The demo uses its own cookie, and ignores all other
 flags except --demo-for, --epmd-port, --output and --color.`
