@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gonode/etf"
+	"gonode/internal/util/pace"
 )
 
 const (
@@ -98,9 +99,7 @@ func (c *Cluster) await[M member](what string, nodes []M, step func(context.Cont
 		if cause == nil || ctx.Err() == nil { // the deadline explains less than the failure before it
 			cause = err
 		}
-		select {
-		case <-time.After(pollInterval):
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, pollInterval) {
 			c.t.Fatalf("waited %v for %s: %v", c.settleTime, what, cause)
 		}
 	}

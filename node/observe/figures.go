@@ -11,6 +11,7 @@ import (
 
 	"gonode/etf"
 	"gonode/internal/format/contract"
+	"gonode/internal/util/pace"
 	"gonode/node"
 )
 
@@ -124,9 +125,7 @@ func (t *tools) top(ctx context.Context, order string, lines, wait int) (contrac
 	for _, p := range t.processes(ctx) {
 		before[p.pid] = p.received
 	}
-	select {
-	case <-time.After(time.Duration(wait) * time.Millisecond):
-	case <-ctx.Done():
+	if !pace.Sleep(ctx, time.Duration(wait)*time.Millisecond) {
 		return contract.Top{}, ctx.Err()
 	}
 	all := slices.DeleteFunc(t.processes(ctx), func(p proc) bool { return p.pid == self(ctx) })

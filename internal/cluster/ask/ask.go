@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gonode/internal/cluster/form"
+	"gonode/internal/util/pace"
 )
 
 // An Asker runs requests. Both fields are required.
@@ -60,10 +61,8 @@ func (r *remote) Now() time.Time { return time.Now() }
 // After implements [form.Remote].
 func (r *remote) After(d time.Duration, do func()) {
 	r.tasks.Go(func() { // exits when r.ctx is done
-		select {
-		case <-time.After(d):
+		if pace.Sleep(r.ctx, d) {
 			r.callBack(do)
-		case <-r.ctx.Done():
 		}
 	})
 }

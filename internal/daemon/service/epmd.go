@@ -19,6 +19,7 @@ import (
 	"gonode/internal/cli"
 	"gonode/internal/daemon/sdnotify"
 	"gonode/internal/util/input"
+	"gonode/internal/util/pace"
 	"gonode/internal/util/program"
 	"gonode/node"
 )
@@ -132,9 +133,7 @@ func (f *serveFlags) takeOver(ctx context.Context, port int, systemd *sdnotify.N
 		return nil, err
 	}
 	for {
-		select {
-		case <-time.After(standbyPause):
-		case <-ctx.Done():
+		if !pace.Sleep(ctx, standbyPause) {
 			return nil, nil
 		}
 		if epmdResponds(ctx, port) {

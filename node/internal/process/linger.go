@@ -9,6 +9,7 @@ import (
 
 	"ergo.services/ergo/gen"
 
+	"gonode/internal/util/pace"
 	"gonode/node/internal/peers"
 )
 
@@ -53,10 +54,7 @@ func (d *Drainer) Linger(ctx context.Context) {
 		return
 	}
 	d.linger.setHolding(true)
-	select {
-	case <-time.After(lingerTime):
-	case <-ctx.Done():
-	}
+	pace.Sleep(ctx, lingerTime)
 	d.roundTrips(ctx) // repeat, in case a peer was suspended while we waited
 
 	// Cork the connections so that a caller can't send its next call between receiving noproc and the disconnect.
