@@ -6,6 +6,7 @@ import (
 
 	"gonode/etf"
 	"gonode/internal/cluster/form"
+	"gonode/internal/otp/evaluate"
 )
 
 // This file has the functions that gonode_events_standing.erl and gonode_events_stage.erl call.
@@ -45,13 +46,5 @@ func (n *Node) awaitChange(ctx context.Context, milliseconds uint32) bool {
 
 // standingTerm returns {State, Peers, Holdups}.
 func standingTerm(s form.Standing) etf.Tuple {
-	return etf.Tuple{etf.Atom(s.State), nodeAtoms(s.Peers), nodeAtoms(s.Holdups[:min(len(s.Holdups), maxHoldups)])}
-}
-
-func nodeAtoms(names []string) etf.List {
-	atoms := etf.List{}
-	for _, name := range names {
-		atoms = append(atoms, etf.Atom(name))
-	}
-	return atoms
+	return etf.Tuple{etf.Atom(s.State), evaluate.Atoms(s.Peers), evaluate.Atoms(s.Holdups[:min(len(s.Holdups), maxHoldups)])}
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"gonode/etf"
+	"gonode/internal/otp/evaluate"
 	"gonode/internal/util/pace"
 )
 
@@ -142,9 +142,5 @@ func (e *erlangNode) syncWith(ctx context.Context, peers []string) error {
 	if err := checkConnected(ctx, e, peers...); err != nil { // global:sync would dial it
 		return err
 	}
-	names := etf.List{}
-	for _, peer := range peers {
-		names = append(names, etf.Atom(peer))
-	}
-	return e.rpc(ctx, "global", "sync", nil, names)
+	return e.rpc(ctx, "global", "sync", nil, evaluate.Atoms(peers))
 }

@@ -47,7 +47,7 @@ func (r *remote) Policy(c form.Call, peer string, done func(form.Policy, error))
 // Handshake implements [form.Remote].
 func (r *remote) Handshake(c form.Call, h form.Handshakes, done func(map[string]form.Attempt, error)) {
 	in := inputs{
-		"To": atoms(h.To), "Skipped": atoms(h.Skipped), "SkippedWithList": atoms(h.SkippedWithList),
+		"To": evaluate.Atoms(h.To), "Skipped": evaluate.Atoms(h.Skipped), "SkippedWithList": evaluate.Atoms(h.SkippedWithList),
 		"Alias": gen.Atom(r.aliasOf(c.Node)), "Salt": r.salt, "Limit": c.Limit.Milliseconds(),
 	}
 	r.evaluate(c, "handshake.erl", in, done)
@@ -77,7 +77,7 @@ func (r *remote) Connect(c form.Call, to []string, awaited map[string]string, do
 	for name, relay := range awaited {
 		pairs = append(pairs, etf.Tuple{gen.Atom(name), gen.Atom(relay)})
 	}
-	r.evaluate(c, "connect.erl", inputs{"To": atoms(to), "Awaited": pairs, "Limit": c.Limit.Milliseconds()}, done)
+	r.evaluate(c, "connect.erl", inputs{"To": evaluate.Atoms(to), "Awaited": pairs, "Limit": c.Limit.Milliseconds()}, done)
 }
 
 // ConnectHidden implements [form.Remote].
@@ -98,7 +98,7 @@ func (r *remote) Dial(c form.Call, to string, done func(error)) {
 // Search implements [form.Remote].
 func (r *remote) Search(c form.Call, q await.Request, done func(await.Findings, error)) {
 	if q.Search == nil {
-		r.evaluate(c, "handshakes.erl", inputs{"Strangers": atoms(q.Handshakes), "Limit": c.Limit.Milliseconds()}, done)
+		r.evaluate(c, "handshakes.erl", inputs{"Strangers": evaluate.Atoms(q.Handshakes), "Limit": c.Limit.Milliseconds()}, done)
 		return
 	}
 	hosts := make(map[string][]string)
@@ -143,12 +143,4 @@ func (a Asker) on(node string) evaluate.Call {
 	return func(ctx context.Context, module, function string, result any, args ...any) error {
 		return a.RPC(ctx, node, module, function, result, args...)
 	}
-}
-
-func atoms(names []string) etf.List {
-	list := etf.List{}
-	for _, name := range names {
-		list = append(list, gen.Atom(name))
-	}
-	return list
 }

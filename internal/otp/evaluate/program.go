@@ -74,7 +74,7 @@ func (l *linker) add(name string) error {
 	}
 	l.inputs = append(l.inputs, header.Inputs...)
 	code, isTree := codeOf(files, name, Compact(text))
-	l.files = append(l.files, etf.Tuple{code, atoms(header.Needs()), atoms(header.Defines)})
+	l.files = append(l.files, etf.Tuple{code, Atoms(header.Needs()), Atoms(header.Defines)})
 	if isTree && name == l.main && len(header.Uses) == 0 {
 		l.tree = code
 	}
@@ -94,7 +94,8 @@ func (l *linker) entry(inputs map[gen.Atom]any) (tree []byte, bindings etf.List)
 	return l.tree, bindings
 }
 
-func atoms(names []string) etf.List {
+// Atoms converts names to a list of atoms.
+func Atoms(names []string) etf.List {
 	list := make(etf.List, len(names))
 	for i, name := range names {
 		list[i] = gen.Atom(name)
