@@ -1,6 +1,8 @@
 package elixir
 
 import (
+	"slices"
+
 	"ergo.services/ergo/gen"
 
 	"gonode/etf"
@@ -23,27 +25,15 @@ func Match(want, got any) bool {
 		return true
 	case etf.Tuple:
 		got, ok := got.(etf.Tuple)
-		return ok && matchAll(want, got)
+		return ok && slices.EqualFunc(want, got, Match)
 	case etf.List:
 		got, ok := got.(etf.List)
-		return ok && matchAll(want, got)
+		return ok && slices.EqualFunc(want, got, Match)
 	case etf.Map:
 		got, ok := got.(etf.Map)
 		return ok && matchMap(want, got)
 	}
 	return etf.Equal(want, got)
-}
-
-func matchAll(want, got []any) bool {
-	if len(want) != len(got) {
-		return false
-	}
-	for i := range want {
-		if !Match(want[i], got[i]) {
-			return false
-		}
-	}
-	return true
 }
 
 func matchMap(want, got etf.Map) bool {

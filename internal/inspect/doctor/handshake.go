@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"time"
 
 	"ergo.services/ergo/gen"
@@ -150,10 +151,6 @@ func (d *Doctor) speaksPlain(ctx context.Context, target, address string) bool {
 	}
 	defer nc.Close()
 	_, err = d.runHandshake(ctx, target, nc, nil)
-	for _, silent := range []error{handshake.ErrTimeout, handshake.ErrHangup, handshake.ErrTLS, handshake.ErrMalformed} {
-		if errors.Is(err, silent) {
-			return false
-		}
-	}
-	return true
+	silent := []error{handshake.ErrTimeout, handshake.ErrHangup, handshake.ErrTLS, handshake.ErrMalformed}
+	return !slices.ContainsFunc(silent, func(target error) bool { return errors.Is(err, target) })
 }

@@ -42,12 +42,7 @@ func Clean() {
 
 func hasPrefix(pair string, prefixes []string) bool {
 	name, _, _ := strings.Cut(pair, "=")
-	for _, prefix := range prefixes {
-		if strings.HasPrefix(strings.ToUpper(name)+"=", prefix) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(strings.ToUpper(name)+"=", prefix) })
 }
 
 // Asked reports whether GONODE_TEST lists the given requirement, or "all". See package integration/needs.

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -44,19 +45,15 @@ func (r *Registry) suggest(name gen.Atom) string {
 
 func (s *service) describe() contract.Service {
 	d := contract.Service{Name: string(s.name)}
-	names := make([]string, 0, len(s.methods))
-	for name := range s.methods {
-		names = append(names, string(name))
-	}
-	slices.Sort(names)
+	names := slices.Sorted(maps.Keys(s.methods))
 	var specs etf.Specs
 	for _, name := range names {
-		d.Functions = append(d.Functions, s.methods[gen.Atom(name)].describe(&specs))
+		d.Functions = append(d.Functions, s.methods[name].describe(&specs))
 	}
 	sent := len(specs.Named)
 	d.Accepted.Params = make(map[string][]etf.TypeSpec)
 	for _, name := range names {
-		d.Accepted.Params[name] = s.methods[gen.Atom(name)].accepted(&specs)
+		d.Accepted.Params[string(name)] = s.methods[name].accepted(&specs)
 	}
 	d.Types, d.Accepted.Types = specs.Named[:sent], specs.Named[sent:]
 	return d
