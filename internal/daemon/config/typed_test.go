@@ -111,7 +111,7 @@ func TestUnexpandedExpressionWarns(t *testing.T) {
 func TestEmptyFileWarns(t *testing.T) {
 	c, err := parse(" \n")
 	require.NoError(t, err)
-	require.Equal(t, "f.yaml", c.Empty)
+	require.Equal(t, "f.yaml", new(Config).Emptied(c))
 	require.Equal(t, []string{"f.yaml is empty: all settings keep their defaults"}, c.Warnings)
 }
 
