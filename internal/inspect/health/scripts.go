@@ -55,7 +55,7 @@ func (r *Membership) mayBeScript(lost *member) bool {
 
 func (m *member) looksLikeScript(hasApplications bool) bool {
 	isStarting := m.node.Scan != nil && len(m.node.Scan.Starting) > 0
-	return m.applications == nil && !isStarting && m.isShell(hasApplications)
+	return m.applications == nil && !isStarting && !m.isServer() && m.isShell(hasApplications)
 }
 
 // isNeighbor reports whether m is present on the host of the lost node, and isn't the monitoring node.
