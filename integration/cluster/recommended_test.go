@@ -66,7 +66,7 @@ func TestRecommendedSetUpsPageOnlyForCrash(t *testing.T) {
 func TestSecondTopologyWatchesExcludedNode(t *testing.T) {
 	needs.Long(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
-		_, section, _ := strings.Cut(harness.ReadFile(t, "docs/paging.md"), "\n### Excluded nodes\n")
+		_, section, _ := strings.Cut(harness.ReadFile(t, "docs/paging.md"), "\n## Excluded nodes\n")
 		local := strings.NewReplacer("dns, query: shop.internal", "local-epmd", "10.1.2.7", "127.0.0.1")
 		s := &setUp{Cluster: c}
 		flags := "-f " + s.write("gonode.yaml", local.Replace(manual.Blocks(section, "yaml")[0]))
