@@ -12,11 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"gonode/etf"
-	"gonode/internal/testkit/testenv"
+
 	"gonode/node/nodetest"
 )
-
-func TestMain(m *testing.M) { testenv.Main(m) }
 
 const timeout = 30 * time.Second
 
