@@ -39,7 +39,7 @@ large_tests=(
 concurrent=(
   ./{dist,epmd,events,global,pg,phoenix,node}
   ./node/internal/{ergo,peers,process,serve}
-  ./internal/cluster/{engine,hosts,polls}
+  ./internal/cluster/{engine,hosts,mesh,polls}
   ./internal/daemon/{hooks,parent}
   ./internal/util/memory
   ./strategy/{dns,epmd,gossip}
