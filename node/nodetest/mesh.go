@@ -137,7 +137,7 @@ func checkDisconnected(ctx context.Context, m member, peers ...string) error {
 	return err
 }
 
-// syncWith waits until the node's global server has synchronized with those of peers. It fails if one of them isn't connected.
+// syncWith waits until the node's global has synchronized with each of the peers. It fails if one of them isn't connected.
 func (e *erlangNode) syncWith(ctx context.Context, peers []string) error {
 	if err := checkConnected(ctx, e, peers...); err != nil { // global:sync would dial it
 		return err
