@@ -19,10 +19,11 @@ const Namespace = "Gonode"
 var files embed.FS
 
 var (
-	alias     = regexp.MustCompile(`(?m)^  alias ` + Namespace + `\.(\w+)$`)
-	doc       = regexp.MustCompile(`(?m)^  @(doc|typedoc) ("""\n(?s:.*?)\n  """|".*")\n`)
-	moduleDoc = regexp.MustCompile(`(?m)^  @moduledoc ("""\n(?s:.*?)\n  """|".*")$`)
-	wordStart = regexp.MustCompile(`\B[A-Z]`)
+	alias       = regexp.MustCompile(`(?m)^  alias ` + Namespace + `\.(\w+)$`)
+	doc         = regexp.MustCompile(`(?m)^  @(doc|typedoc) ("""\n(?s:.*?)\n  """|".*")\n`)
+	moduleDoc   = regexp.MustCompile(`(?m)^  @moduledoc ("""\n(?s:.*?)\n  """|".*")$`)
+	quoteIndent = regexp.MustCompile(`(?m)^    `)
+	wordStart   = regexp.MustCompile(`\B[A-Z]`)
 )
 
 // Copy returns the source of the named modules, such as Transport, and of all modules that they use. The copies have no
@@ -45,6 +46,14 @@ func Copy(parent string, modules ...string) string {
 		sources = append(sources, strings.Replace(source, "defmodule ", "defmodule "+parent+".", 1))
 	}
 	return strings.Join(sources, "\n")
+}
+
+// Quoted returns the code that a private function of Gonode.Service quotes, indented as the body of a module. It panics if
+// there is no such function.
+func Quoted(function string) string {
+	quote := regexp.MustCompile(`(?ms)^  defp ` + function + ` do\n    quote do\n(.*?)^    end$`)
+	code := quote.FindStringSubmatch(read("Service"))[1]
+	return quoteIndent.ReplaceAllString(code, "")
 }
 
 // read returns the source of a module. It panics if the library has no such module.

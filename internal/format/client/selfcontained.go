@@ -9,25 +9,13 @@ import (
 	"gonode/internal/format/contract"
 )
 
-// A self-contained module includes these snippets instead of `use Gonode.Service`. Their code only delegates to the library.
+// These are the parts of a self-contained module that differ from what `use Gonode.Service` adds.
 var (
 	//go:embed parts/about.md
 	aboutSource string
 
-	//go:embed parts/with_timeout.ex
-	withTimeoutSource string
-
-	//go:embed parts/open_stream.ex
-	openStreamSource string
-
-	//go:embed parts/shutdown_error.ex
-	shutdownErrorSource string // the body of the ShutdownError module
-
 	//go:embed parts/child.md
 	childAboutSource string
-
-	//go:embed parts/child_api.ex
-	childAPISource string
 
 	//go:embed parts/child_build.ex
 	childBuildSource string // the body of the GoBuild module, which must follow the library to call it at compile time
@@ -48,18 +36,18 @@ func selfContained(s *contract.Service, o Options, c *child) string {
 	}
 	b.WriteString("\n  alias __MODULE__.Gonode\n\n" + attributes(s, o, c) + body(s))
 	if !hasFunction(s, "with_timeout") {
-		b.WriteString(withTimeoutSource)
+		b.WriteString("\n" + elixir.Quoted("with_timeout"))
 	}
 	if returnsStreams(s) && !hasFunction(s, "open_stream") {
-		b.WriteString(openStreamSource)
+		b.WriteString("\n" + elixir.Quoted("open_stream"))
 	}
 	if c != nil {
-		b.WriteString(childAPISource)
+		b.WriteString("\n" + elixir.Quoted("child_api") + "\n  @doc false\n  def __client__, do: @client\n")
 	}
 	b.WriteString("end\n\n")
 
 	if returnsStreams(s) {
-		b.WriteString("defmodule " + o.Module + ".ShutdownError do\n" + shutdownErrorSource + "end\n\n")
+		b.WriteString("defmodule " + o.Module + ".ShutdownError do\n" + elixir.Quoted("shutdown_error") + "end\n\n")
 	}
 	b.WriteString(library(s, o))
 	if c != nil {
