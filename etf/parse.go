@@ -289,18 +289,18 @@ func (p *parser) export() any {
 	p.expect(":", ":")
 	function := p.atom()
 	p.expect("/", "/")
-	return Export{module, function, int(p.byte("the arity"))}
+	return Export{module, function, p.upTo(math.MaxUint8, "the arity must be 0 to %d")}
 }
 
-// byte reads an integer from 0 to 255.
-func (p *parser) byte(what string) byte {
+// upTo reads an integer from 0 to limit. format is the message for any other number, and has a verb for the limit.
+func (p *parser) upTo(limit int64, format string) int {
 	start := p.at
 	n, ok := p.number().(int64)
-	if !ok || n < 0 || n > math.MaxUint8 {
+	if !ok || n < 0 || n > limit {
 		p.at = start
-		p.fail("%s must be 0 to 255", what)
+		p.fail(format, limit)
 	}
-	return byte(n)
+	return int(n)
 }
 
 // maxNumber is the maximum number of characters in a number. Longer ones would take too long to convert.

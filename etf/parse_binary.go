@@ -50,18 +50,13 @@ func (p *parser) numberSegment(b *bitWriter) {
 		b.add(big.NewInt(n), 8)
 		return
 	}
-	sizeAt := p.at
-	size, isSize := p.number().(int64)
-	if !isSize || size < 0 || size > maxSize {
-		p.at = sizeAt
-		p.fail("the size must be 0 to %d bits", maxSize)
-	}
+	size := p.upTo(maxSize, "the size must be 0 to %d bits")
 	value := big.NewInt(n)
-	if !ok || value.BitLen() > int(size) {
+	if !ok || value.BitLen() > size {
 		p.at = start
 		p.fail("the number needs more than %d bits", size)
 	}
-	b.add(value, int(size))
+	b.add(value, size)
 }
 
 // bitWriter builds a binary.
