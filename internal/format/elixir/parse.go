@@ -332,10 +332,10 @@ func (p *parser) number() any {
 	if len(text) > maxDigits {
 		p.fail("a number has more than %d digits", maxDigits)
 	}
-	if n, ok := new(big.Int).SetString(text, 0); ok && !isOctal(text) {
+	if n, ok := new(big.Int).SetString(text, 10); ok { // comes first, because Go would read 010 as octal, unlike Elixir
 		return integer(n)
 	}
-	if n, ok := new(big.Int).SetString(text, 10); ok { // a decimal number with leading zeros, such as 007
+	if n, ok := new(big.Int).SetString(text, 0); ok { // a number with a prefix, such as 0x1F
 		return integer(n)
 	}
 	f, err := strconv.ParseFloat(text, 64)
@@ -343,15 +343,6 @@ func (p *parser) number() any {
 		p.fail("%s is out of range", text)
 	}
 	return f
-}
-
-// isOctal reports whether text has a leading zero, as in 010. Go reads such a number as octal, but Elixir as decimal.
-func isOctal(text string) bool {
-	rest, ok := strings.CutPrefix(strings.TrimPrefix(text, "-"), "0")
-	if !ok || rest == "" {
-		return false
-	}
-	return '0' <= rest[0] && rest[0] <= '9'
 }
 
 func integer(n *big.Int) any {
