@@ -63,7 +63,6 @@ func look(ctx context.Context, n *node.Node, peers func() []node.Peer, registrat
 			}
 			return delegate.Unsuitable
 		},
-		CanSkip: true,
 		Skipped: func() { v.partial = true },
 	}.Run(ctx)
 	v.connections = connectionIDs(n)

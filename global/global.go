@@ -94,7 +94,6 @@ func Whereis(ctx context.Context, n *node.Node, name any) (etf.PID, error) {
 			outcome = gen.ErrProcessUnknown
 			return delegate.Continue
 		},
-		CanSkip: true,
 	}.Run(ctx)
 	if err == nil {
 		err = outcome

@@ -45,10 +45,8 @@ type Search[T any] struct {
 	// Use receives the result of each query, in the goroutine that has called Run.
 	Use func(peer node.Peer, response T, err error) Verdict
 
-	// CanSkip lets the search end without the nodes that don't respond, once another node has proved suitable.
-	CanSkip bool
-
-	// Skipped, if it isn't nil, is called when the search ends that way.
+	// Once a node has proved suitable, the search can end without the nodes that don't respond. Skipped, if it isn't nil, is
+	// called when it does.
 	Skipped func()
 }
 
@@ -78,7 +76,7 @@ func (s Search[T]) among(ctx context.Context, hidden bool) (found bool, err erro
 		if len(next) == 0 && len(q.pending) == 0 {
 			return found, nil
 		}
-		if s.CanSkip && found && len(next) == 0 && !time.Now().Before(skipAt) {
+		if found && len(next) == 0 && !time.Now().Before(skipAt) {
 			if s.Skipped != nil {
 				s.Skipped()
 			}

@@ -18,7 +18,6 @@ import (
 func TestSearch(t *testing.T) {
 	tests := []struct {
 		name, nodes string
-		canSkip     bool
 		deadline    time.Duration
 		wantUsed    string
 		wantTime    time.Duration
@@ -31,11 +30,10 @@ func TestSearch(t *testing.T) {
 		{name: "hidden nodes are the last resort", nodes: "hidden-has go", wantUsed: "go hidden-has"},
 		{name: "a hung node loses its turn", nodes: "hung a-has", wantUsed: "a-has", wantTime: headStart},
 		{name: "hung nodes don't add up", nodes: "hung1 hung2 hung3 a-has", wantUsed: "a-has", wantTime: 2 * headStart},
-		{name: "a hung node is skipped", nodes: "hung a", canSkip: true, wantUsed: "a", wantTime: patience},
-		{name: "a short deadline is met", nodes: "hung a", canSkip: true, deadline: 200 * time.Millisecond, wantUsed: "a",
+		{name: "a hung node is skipped", nodes: "hung a", wantUsed: "a", wantTime: patience},
+		{name: "a short deadline is met", nodes: "hung a", deadline: 200 * time.Millisecond, wantUsed: "a",
 			wantTime: 50 * time.Millisecond},
-		{name: "a hung node is needed", nodes: "hung a", wantUsed: "a", wantTime: time.Minute, wantErr: context.DeadlineExceeded},
-		{name: "a hidden node doesn't replace a hung one", nodes: "hung hidden-has", canSkip: true, wantTime: time.Minute,
+		{name: "a hidden node doesn't replace a hung one", nodes: "hung hidden-has", wantTime: time.Minute,
 			wantErr: context.DeadlineExceeded},
 		{name: "a new node takes part", nodes: "hung late-has", wantUsed: "late-has", wantTime: 5 * time.Second},
 	}
@@ -71,7 +69,6 @@ func TestSearch(t *testing.T) {
 						}
 						return Continue
 					},
-					CanSkip: tt.canSkip,
 				}.Run(ctx)
 				require.ErrorIs(t, err, tt.wantErr)
 				require.Equal(t, tt.wantUsed, strings.Join(used, " "))
