@@ -25,11 +25,8 @@ type defaultDispatcher struct {
 	module etf.Atom      // guarded by PubSub.mu
 }
 
-// toSubscribers returns the dispatcher module that a worker should use for ordinary messages, as opposed to channel events.
+// toSubscribers returns the dispatcher module that a remote worker should use for ordinary messages, as opposed to channel events.
 func (ps *PubSub) toSubscribers(ctx context.Context, worker etf.PID) (etf.Atom, error) {
-	if !ps.app.isElsewhere(worker) {
-		return scopeName, nil
-	}
 	d := ps.defaultOf(worker)
 	select {
 	case <-d.ready:
