@@ -66,7 +66,7 @@ func (s Search[T]) among(ctx context.Context, hidden bool) (found bool, err erro
 	q := &queries[T]{
 		query:     s.Query,
 		started:   make(map[uint64]bool),
-		pending:   make(map[uint64]node.Peer),
+		pending:   make(map[uint64]bool),
 		responses: make(chan response[T]),
 	}
 	turn := shortened(ctx, headStart)
@@ -116,7 +116,7 @@ func byPreference(a, b node.Peer) int {
 type queries[T any] struct {
 	query     func(ctx context.Context, peer node.Peer) (T, error)
 	started   map[uint64]bool
-	pending   map[uint64]node.Peer
+	pending   map[uint64]bool
 	responses chan response[T]
 }
 
@@ -132,10 +132,7 @@ func (q *queries[T]) round(ctx context.Context, peers []node.Peer, limit time.Du
 	for _, peer := range peers {
 		q.start(ctx, peer)
 	}
-	isPending := func(p node.Peer) bool {
-		_, ok := q.pending[p.ConnectionID]
-		return ok
-	}
+	isPending := func(p node.Peer) bool { return q.pending[p.ConnectionID] }
 	timeout := time.After(limit)
 	for waiting := true; waiting; {
 		select {
@@ -155,7 +152,7 @@ func (q *queries[T]) round(ctx context.Context, peers []node.Peer, limit time.Du
 
 func (q *queries[T]) start(ctx context.Context, peer node.Peer) {
 	q.started[peer.ConnectionID] = true
-	q.pending[peer.ConnectionID] = peer
+	q.pending[peer.ConnectionID] = true
 	go func() { // exits when the search is over, at the latest
 		value, err := q.query(ctx, peer)
 		select {
