@@ -78,6 +78,7 @@ func TestParse(t *testing.T) {
 		`[~w(a b)a, ~w[c d], ~c'e']`: `[[:a, :b], ["c", "d"], ~c"e"]`,
 		`~D[2026-01-02]`:             `%Date{calendar: Calendar.ISO, day: 2, month: 1, year: 2026}`,
 		`~T[10:20:30.5]`:             `%Time{calendar: Calendar.ISO, hour: 10, microsecond: {500000, 1}, minute: 20, second: 30}`,
+		`~T[10:20:30,5]`:             `%Time{calendar: Calendar.ISO, hour: 10, microsecond: {500000, 1}, minute: 20, second: 30}`,
 	} {
 		term, err := Parse(text)
 		require.NoError(t, err)
