@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"gonode/internal/util/pace"
 )
 
 // maxRetryAfter is the longest pause that a server can ask for.
@@ -52,9 +54,6 @@ func (p *RetryAfter) Wait(ctx context.Context) {
 		if left <= 0 {
 			return
 		}
-		select {
-		case <-time.After(left): // check again, because another response may have extended the pause
-		case <-ctx.Done():
-		}
+		pace.Sleep(ctx, left) // then check again, because another response may have extended the pause
 	}
 }
