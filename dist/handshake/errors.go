@@ -89,11 +89,8 @@ type Error struct {
 // Error implements error.
 func (e *Error) Error() string {
 	s := "handshake with " + e.Peer + ": " + e.Step
-	if e.Kind != nil {
-		s += ": " + e.Kind.Error()
-	}
-	if e.Err != nil {
-		s += ": " + e.Err.Error()
+	for _, err := range e.Unwrap() {
+		s += ": " + err.Error()
 	}
 	if e.Hint != "" {
 		s += " (" + e.Hint + ")"

@@ -8,6 +8,7 @@ import (
 
 	"gonode/dist"
 	"gonode/etf"
+	"gonode/internal/util/hostname"
 )
 
 // hasFormOfName reports whether h.Name has the form alive@host, or is only a host if the node asks for a name. Unlike
@@ -73,8 +74,5 @@ func isAddress(host string) bool {
 }
 
 func isLoopback(host string) bool {
-	if ip, err := netip.ParseAddr(host); err == nil {
-		return ip.IsLoopback()
-	}
-	return host == "localhost" || strings.HasPrefix(host, "localhost.")
+	return hostname.IsLoopback(host) || strings.HasPrefix(host, "localhost.")
 }
