@@ -74,7 +74,7 @@ func TestConcurrentSendersKeepTheirOrder(t *testing.T) {
 	require.Equal(t, uint64(senders*each), st.SignalsOut)
 	require.Equal(t, uint64(senders*each), b.Stats().SignalsIn)
 	require.Equal(t, "b@h", string(a.Peer().Name))
-	require.Equal(t, "a@h", string(a.Self().Name))
+	require.Equal(t, "a@h", string(a.dialect.Self.Name))
 	require.Equal(t, Visible, a.Flags())
 }
 
@@ -376,7 +376,7 @@ func TestCloseFlushesQueue(t *testing.T) {
 	b := serve(nb, rb, Config{})
 	require.ErrorIs(t, <-b.ended, io.EOF)
 	require.Len(t, b.got, 100)
-	<-a.Done()
+	<-a.done
 	<-a.ended
 }
 
@@ -408,7 +408,7 @@ func TestCloseTimesOutIfPeerDoesNotRead(t *testing.T) {
 		require.ErrorIs(t, a.Send(ctx, message(1, 2, blob(100))), ErrClosed)
 		require.Equal(t, gen.Atom("shutdown"), Reason(<-a.ended))
 		require.Equal(t, 3*time.Second, time.Since(start))
-		<-a.Done()
+		<-a.done
 	})
 }
 
@@ -424,7 +424,7 @@ func TestCloseMayBeCalledBeforeServe(t *testing.T) {
 				require.ErrorIs(t, c.Serve(nil), ErrDisconnect)
 				require.Equal(t, gen.Atom("last words"), (<-a.got).Message)
 			}
-			<-c.Done()
+			<-c.done
 			require.ErrorIs(t, <-a.ended, io.EOF)
 			if !isServed {
 				require.ErrorIs(t, c.Serve(nil), ErrDisconnect)
@@ -472,7 +472,7 @@ func TestHandlerPanicClosesConnection(t *testing.T) {
 	require.NoError(t, b.Send(ctx, &Signal{Kind: KindSend, From: pidB(1), To: pidA(1), Message: blob(10)}))
 	require.Panics(t, func() { _ = c.Serve(func(*Signal) error { panic("x") }) })
 	<-b.ended
-	<-c.Done()
+	<-c.done
 }
 
 // Signals that the peer sent before it disconnected are handled, even if writes are already failing.

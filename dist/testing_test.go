@@ -172,7 +172,7 @@ func connect(t testing.TB, f Flags, cfg Config) (a, b *served) {
 	t.Cleanup(func() {
 		for _, s := range []*served{a, b} {
 			s.Abort(nil)
-			<-s.Done()
+			<-s.done
 		}
 	})
 	return a, b

@@ -106,7 +106,7 @@ func TestConnCanBeClosedWhileWritingReplies(t *testing.T) {
 		}()
 		time.AfterFunc(time.Duration(i)*100*time.Microsecond, func() { a.Close(nil) })
 		require.Error(t, <-b.ended)
-		<-a.Done()
+		<-a.done
 		close(b.got)
 	}
 }
