@@ -34,28 +34,23 @@ type dialFunc func(ctx context.Context, network, address string) (net.Conn, erro
 
 // Lookup returns the node registered under name, which is the part of a node name before the @. If there is no such
 // node, the error wraps ErrNotFound.
-func (c *Client) Lookup(ctx context.Context, host, name string) (n Node, err error) {
+func (c *Client) Lookup(ctx context.Context, host, name string) (Node, error) {
 	op := "look up " + name
 	if err := checkName(name); err != nil {
 		return Node{}, &Error{Op: op, Addr: c.addr(host), Reason: ReasonInvalid, Err: err}
 	}
-	err = c.ask(ctx, op, host, newRequest(reqLookup, []byte(name)), func(response []byte) (err error) {
+	return c.ask(ctx, op, host, newRequest(reqLookup, []byte(name)), func(response []byte) (Node, error) {
 		port, err := parseLookup(response)
-		if err == nil {
-			n = Node{Name: name, Port: port}
+		if err != nil {
+			return Node{}, err
 		}
-		return err
+		return Node{Name: name, Port: port}, nil
 	})
-	return n, err
 }
 
 // Names returns all registered nodes.
-func (c *Client) Names(ctx context.Context, host string) (nodes []Node, err error) {
-	err = c.ask(ctx, "list the nodes", host, newRequest(reqNames, nil), func(response []byte) (err error) {
-		nodes, err = parseNames(response)
-		return err
-	})
-	return nodes, err
+func (c *Client) Names(ctx context.Context, host string) ([]Node, error) {
+	return c.ask(ctx, "list the nodes", host, newRequest(reqNames, nil), parseNames)
 }
 
 var errRefused = errors.New("nodes are still registered, or this epmd is embedded in a node")
@@ -63,20 +58,21 @@ var errRefused = errors.New("nodes are still registered, or this epmd is embedde
 // Kill stops epmd, like epmd -kill. The request is accepted only from the same host, and only while no nodes are
 // registered.
 func (c *Client) Kill(ctx context.Context, host string) error {
-	return c.ask(ctx, "stop epmd", host, newRequest(reqKill, nil), func(response []byte) error {
+	_, err := c.ask(ctx, "stop epmd", host, newRequest(reqKill, nil), func(response []byte) (any, error) {
 		switch string(response) {
 		case killed:
-			return nil
+			return nil, nil
 		case notKilled:
-			return errRefused
+			return nil, errRefused
 		}
-		return fmt.Errorf("%w: %.20q", errProtocol, response)
+		return nil, fmt.Errorf("%w: %.20q", errProtocol, response)
 	})
+	return err
 }
 
-// ask sends a request, reads the response until EOF, and passes it to parse. This works for every request except a
-// registration, whose connection stays open.
-func (c *Client) ask(ctx context.Context, op, host string, request []byte, parse func([]byte) error) error {
+// ask sends a request, reads the response until EOF, and returns the result of parse. This works for every request except
+// a registration, whose connection stays open.
+func (c *Client) ask[T any](ctx context.Context, op, host string, request []byte, parse func([]byte) (T, error)) (result T, err error) {
 	conn, err := c.send(ctx, op, host, request, func(conn io.Reader) error {
 		response, err := io.ReadAll(io.LimitReader(conn, maxResponse+1))
 		switch {
@@ -87,12 +83,13 @@ func (c *Client) ask(ctx context.Context, op, host string, request []byte, parse
 		case len(response) > maxResponse:
 			return fmt.Errorf("%w: more than %d bytes", errProtocol, maxResponse)
 		}
-		return parse(response)
+		result, err = parse(response)
+		return err
 	})
 	if err != nil {
-		return err
+		return result, err
 	}
-	return conn.Close()
+	return result, conn.Close()
 }
 
 // opRegister is the prefix of Error.Op for registrations.

@@ -30,12 +30,8 @@ const ownerLine = "served by %q, process %d, node %q\n"
 
 // Owner returns the process that is acting as epmd. The host must be the local host, because epmd rejects this
 // request from other hosts.
-func (c *Client) Owner(ctx context.Context, host string) (owner Owner, err error) {
-	err = c.ask(ctx, "find the owner of epmd", host, newRequest(reqDump, nil), func(response []byte) (err error) {
-		owner, err = parseDump(response)
-		return err
-	})
-	return owner, err
+func (c *Client) Owner(ctx context.Context, host string) (Owner, error) {
+	return c.ask(ctx, "find the owner of epmd", host, newRequest(reqDump, nil), parseDump)
 }
 
 // appendDump appends the response to reqDump, in the format of Erlang's epmd, followed by
