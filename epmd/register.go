@@ -116,11 +116,8 @@ func Register(ctx context.Context, node Node, options RegisterOptions) (*Registr
 		node:     node,
 		options:  options,
 		client:   Client{Port: options.Port, Timeout: options.Timeout, dial: options.dial},
-		log:      options.Logger,
+		log:      cmp.Or(options.Logger, slog.New(slog.DiscardHandler)),
 		creation: randomCreation(),
-	}
-	if r.log == nil {
-		r.log = slog.New(slog.DiscardHandler)
 	}
 	if r.options.listen == nil {
 		r.options.listen = new(net.ListenConfig).Listen
