@@ -94,8 +94,7 @@ func (s *Strategy) Access(ctx context.Context) ([]Access, error) {
 	defer a.close()
 	from := &source{a, newMirror(), func(context.Context) {}}
 	_, listed := from.ListWithContext(ctx, meta.ListOptions{Limit: 1})
-	second := int64(1)
-	w, watched := from.WatchWithContext(ctx, meta.ListOptions{TimeoutSeconds: &second})
+	w, watched := from.WatchWithContext(ctx, meta.ListOptions{TimeoutSeconds: new(int64(1))})
 	if watched == nil {
 		w.Stop()
 	}
