@@ -43,7 +43,7 @@ func newMethodService(r *Registry, name string, methods map[string]Method, opts 
 	s := newService(r, name, opts)
 	s.methods = make(map[gen.Atom]*method, len(methods))
 	for key, value := range methods {
-		if err := s.addMethod(key, value, opts.Inline); err != nil {
+		if err := s.addMethod(key, value); err != nil {
 			return nil, err
 		}
 	}
@@ -62,8 +62,8 @@ func newMethodService(r *Registry, name string, methods map[string]Method, opts 
 	return s, nil
 }
 
-// addMethod adds an entry of node.Methods to the service. If allInline is true, the service has the Inline option.
-func (s *service) addMethod(key string, value Method, allInline bool) error {
+// addMethod adds an entry of node.Methods to the service.
+func (s *service) addMethod(key string, value Method) error {
 	m, err := newMethod(key, value)
 	if err != nil {
 		return err
@@ -76,7 +76,7 @@ func (s *service) addMethod(key string, value Method, allInline bool) error {
 			return err
 		}
 	}
-	if err := m.setInline(allInline); err != nil {
+	if err := m.setInline(s.options.Inline); err != nil {
 		return err
 	}
 	m.label = string(s.name) + ":" + m.name

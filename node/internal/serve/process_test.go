@@ -39,7 +39,7 @@ func newRegistry(tb testing.TB) *Registry {
 func TestFinishedRequestsAreGarbageCollected(t *testing.T) {
 	r := newRegistry(t)
 	proceed := make(chan struct{})
-	cfg := &service{registry: r, workers: 2, queue: 10, handle: func(context.Context, *task) (any, error) {
+	cfg := &service{registry: r, workers: 2, options: Options{Queue: 10}, handle: func(context.Context, *task) (any, error) {
 		<-proceed
 		return nil, context.Canceled
 	}}

@@ -21,24 +21,20 @@ import (
 type service struct {
 	registry *Registry
 	name     gen.Atom
+	options  Options
 
 	// handle decodes a request and calls the user's function.
 	handle  func(context.Context, *task) (any, error)
 	message func(context.Context, *process.Message) error // may be nil
-	onStart func(gen.PID)                                 // may be nil
 
-	// onStartDone is closed when the latest call to onStart has returned. It is nil until onStart is first called.
+	// onStartDone is closed when the latest call to OnStart has returned. It is nil until OnStart is first called.
 	onStartDone chan struct{}
 
 	types   []reflect.Type // request, reply and message types
-	strict  bool           // see Options.Strict
 	meter   *process.Meter
 	backoff *dist.Backoff // nil unless this is a single-function service with the Inline option
-	workers int
-	queue   int
-	warned  atomic.Bool // the warning about a missing OnMessage handler has been logged
-
-	limitsUploads bool // the program has set the number of workers, so an open upload keeps its worker
+	workers int           // options.Workers, or the default
+	warned  atomic.Bool   // the warning about a missing OnMessage handler has been logged
 
 	warnedAt atomic.Int64 // Unix time of the last warning from logForwardedError
 
@@ -108,14 +104,10 @@ func newService(r *Registry, name string, opts Options) *service {
 	s := &service{
 		registry: r,
 		name:     gen.Atom(name),
-		onStart:  opts.OnStart,
+		options:  opts,
 		types:    opts.messageTypes,
-		strict:   opts.Strict,
 		meter:    r.cfg.Processes.Services.Of(name),
 		workers:  cmp.Or(opts.Workers, defaultWorkers),
-		queue:    opts.Queue,
-
-		limitsUploads: opts.Workers > 0,
 	}
 	if opts.onMessage != nil {
 		s.message = func(ctx context.Context, m *process.Message) error { return opts.onMessage(ctx, s, m) }
@@ -148,7 +140,7 @@ func (s *service) start() error {
 func (s *service) startProcess() (gen.PID, error) {
 	runtime := s.registry.cfg.Runtime
 	pid, err := runtime.Start(s.name, serviceTarget{s.newProcess()}, ergo.Undecoded)
-	if err != nil || s.onStart == nil {
+	if err != nil || s.options.OnStart == nil {
 		return pid, err
 	}
 	if err := s.runOnStart(pid); err != nil {
@@ -171,7 +163,7 @@ func (e *requestError) Unwrap() error { return e.error }
 // would otherwise delay the restarts of other processes.
 func (s *service) runOnStart(pid gen.PID) error {
 	call := func() error {
-		return s.registry.cfg.RunHook("OnStart of service "+string(s.name), func() { s.onStart(pid) })
+		return s.registry.cfg.RunHook("OnStart of service "+string(s.name), func() { s.options.OnStart(pid) })
 	}
 	before := s.onStartDone
 	done := make(chan struct{})
@@ -225,7 +217,7 @@ func (s *service) decode(b body, v any) error {
 // decodeMessage decodes a message into the value that v points to. If a custom unmarshal method panics, decodeMessage
 // returns a *process.Crash, so that middleware sees the panic.
 func (s *service) decodeMessage(b body, v any) error {
-	if s.strict {
+	if s.options.Strict {
 		v = etf.DisallowUnknownFields(v)
 	}
 	if s.registry.cfg.ErlangSyntax {
