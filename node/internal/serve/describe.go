@@ -53,7 +53,7 @@ func (s *service) describe() contract.Service {
 	sent := len(specs.Named)
 	d.Accepted.Params = make(map[string][]etf.TypeSpec)
 	for _, name := range names {
-		d.Accepted.Params[string(name)] = s.methods[name].accepted(&specs)
+		d.Accepted.Params[name] = s.methods[name].accepted(&specs)
 	}
 	d.Types, d.Accepted.Types = specs.Named[:sent], specs.Named[sent:]
 	return d

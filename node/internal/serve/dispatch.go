@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -41,7 +42,7 @@ func newMethodService(r *Registry, name string, methods map[string]Method, opts 
 		return nil, errors.New("there are no functions")
 	}
 	s := newService(r, name, opts)
-	s.methods = make(map[gen.Atom]*method, len(methods))
+	s.methods = make(map[string]*method, len(methods))
 	for key, value := range methods {
 		if err := s.addMethod(key, value); err != nil {
 			return nil, err
@@ -68,7 +69,7 @@ func (s *service) addMethod(key string, value Method) error {
 	if err != nil {
 		return err
 	}
-	if s.methods[gen.Atom(m.name)] != nil {
+	if s.methods[m.name] != nil {
 		return fmt.Errorf("there are two functions named %s; use pointers for parameters that callers can leave out", m.name)
 	}
 	if s.workers == 1 {
@@ -81,7 +82,7 @@ func (s *service) addMethod(key string, value Method) error {
 	}
 	m.label = string(s.name) + ":" + m.name
 	m.meter = s.registry.cfg.Processes.Services.Of(m.label)
-	s.methods[gen.Atom(m.name)] = m
+	s.methods[m.name] = m
 	return nil
 }
 
@@ -172,7 +173,7 @@ func (s *service) lookupMethod(request any) *method {
 		return nil
 	}
 	name, _ := functionOf(raw)
-	return s.methods[name]
+	return s.methods[string(name)]
 }
 
 // functionOf returns the name of the function that a request calls, and the number of arguments. The name is empty unless the
@@ -194,7 +195,7 @@ func (s *service) methodOf(request body, term any) (m *method, n int, err error)
 		}
 	}
 	name, n := functionOf(raw)
-	m = s.methods[name]
+	m = s.methods[string(name)]
 	switch {
 	case name == "":
 		var term any
@@ -213,14 +214,10 @@ func (s *service) methodOf(request body, term any) (m *method, n int, err error)
 
 // undefined returns the error for a function that doesn't exist.
 func (s *service) undefined(name gen.Atom, n int) error {
-	names := make([]string, 0, len(s.methods))
-	for known := range s.methods {
-		names = append(names, string(known))
-	}
-	slices.Sort(names)
+	names := slices.Sorted(maps.Keys(s.methods))
 	hint := ""
 	if near := nearest.Word(string(name), names); near != "" {
-		hint = "; did you mean " + s.methods[gen.Atom(near)].String() + "?"
+		hint = "; did you mean " + s.methods[near].String() + "?"
 	}
 	return Refuse("undef", "%s has no function %s/%d%s", string(s.name), etf.FormatLimit(name, 80), n, hint)
 }

@@ -38,8 +38,8 @@ type service struct {
 
 	warnedAt atomic.Int64 // Unix time of the last warning from logForwardedError
 
-	methods   map[gen.Atom]*method // nil for a service with one function
-	castsOnly bool                 // there is no OnMessage handler, so s.message accepts only casts to methods
+	methods   map[string]*method // nil for a service with one function
+	castsOnly bool               // there is no OnMessage handler, so s.message accepts only casts to methods
 }
 
 const defaultWorkers = 100
