@@ -93,8 +93,7 @@ func nextBatch(ctx context.Context, s *stream, core *uploadCore) (items []etf.Ra
 		return nil, err
 	}
 	var parts [2]etf.Raw // {item, Item} or {items, Items}
-	err = message.Unmarshal(&parts)
-	process.AbortIfMalformed(core.conn, message, err)
+	err = process.Decode(core.conn, message, &parts)
 	if head, _ := parts[0].Atom(); err != nil || head == "item" {
 		return parts[1:], err
 	}
