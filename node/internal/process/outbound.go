@@ -42,24 +42,20 @@ type Result struct {
 // Store decodes the reply into the value that v points to, unless v is nil. If the process exited without replying,
 // Store returns its exit reason as an error.
 func (r Result) Store(v any) error {
-	switch reply := r.reply.(type) {
-	case nil:
+	if r.reply == nil {
 		return r.error()
-	case etf.Tuple:
-		if v == nil {
-			return nil
-		}
-		return Decode(r.conn, reply[1], v)
-	default:
-		if v == nil {
-			return nil
-		}
-		var message [2]etf.Raw
-		if err := Decode(r.conn, reply, &message); err != nil {
-			return err
-		}
-		return Decode(r.conn, message[1], v)
 	}
+	if v == nil {
+		return nil
+	}
+	if reply, ok := r.reply.(etf.Tuple); ok {
+		return Decode(r.conn, reply[1], v)
+	}
+	var message [2]etf.Raw
+	if err := Decode(r.conn, r.reply, &message); err != nil {
+		return err
+	}
+	return Decode(r.conn, message[1], v)
 }
 
 // error returns the error of a call that got no reply.
@@ -78,12 +74,7 @@ func (r Result) error() error {
 }
 
 // storeReason stores the exit reason in the value that v points to.
-func (r Result) storeReason(v any) error {
-	if r.err != nil {
-		return r.err
-	}
-	return Decode(r.conn, r.reason, v)
-}
+func (r Result) storeReason(v any) error { return Decode(r.conn, r.reason, v) }
 
 // Call makes a gen_server call to a process on the peer. The parameter to holds the callee's address, the caller's pid
 // (From) and the request (Message). If ctx is done before the reply arrives, the call is canceled.
@@ -115,8 +106,7 @@ func (t *Table) newCall(c *peers.Conn, to dist.Signal) (o *Outbound, message *di
 	if c.Flags().Has(dist.FlagAlias) {
 		tag = etf.ImproperList{Elems: []any{gen.Atom("alias")}, Tail: o.ref}
 	}
-	message = &dist.Signal{}
-	*message = to
+	message = new(to)
 	message.Kind = dist.KindSend
 	message.Message = etf.Tuple{gen.Atom("$gen_call"), etf.Tuple{to.From, tag}, to.Message}
 	o.monitor.Signal = to
