@@ -46,11 +46,20 @@ func (c Call) Arguments(f *Func, erlangSyntax bool) ([]reflect.Value, error) {
 	return args, err
 }
 
+// badargError is the exception of a Go function whose arguments could not be decoded.
+type badargError struct {
+	*erlerr.Exception
+	cause error // the decoding error
+}
+
+// Unwrap returns the exception.
+func (b *badargError) Unwrap() error { return b.Exception }
+
 // badarg returns the exception for invalid arguments. The text of err goes into the stack frame, like Erlang's error_info.
-func (c Call) badarg(err error) *process.Badarg {
+func (c Call) badarg(err error) *badargError {
 	why := etf.Tuple{gen.Atom("cause"), []byte(err.Error())}
 	stack := etf.List{etf.Tuple{c.Module, c.Function, c.Args, etf.List{why}}}
-	return process.NewBadarg(stack, err)
+	return &badargError{&erlerr.Exception{Class: erlerr.ClassError, Reason: gen.Atom("badarg"), Stack: stack}, err}
 }
 
 // Outcome converts the results of the function, or the error from Arguments, to an Outcome.
@@ -58,8 +67,8 @@ func (c Call) Outcome(value any, err error) Outcome {
 	if err == nil {
 		return Outcome{Result: value}
 	}
-	if badarg, ok := errors.AsType[*process.Badarg](err); ok {
-		return Outcome{Exception: badarg.Exception, Err: badarg.Cause}
+	if badarg, ok := errors.AsType[*badargError](err); ok {
+		return Outcome{Exception: badarg.Exception, Err: badarg.cause}
 	}
 	if unsupported, ok := errors.AsType[Unsupported](err); ok {
 		return c.unsupported(unsupported)

@@ -84,17 +84,3 @@ type nilPointer struct{ error }
 
 // NoConnection is the reason with which links and monitors fire if the connection closes or cannot be established.
 var NoConnection = ReasonError(gen.Atom("noconnection"))
-
-// Badarg is the exception of a Go function whose arguments could not be decoded.
-type Badarg struct {
-	*erlerr.Exception
-	Cause error // the decoding error
-}
-
-// NewBadarg returns the exception error:badarg with the given stack.
-func NewBadarg(stack etf.List, cause error) *Badarg {
-	return &Badarg{&erlerr.Exception{Class: erlerr.ClassError, Reason: gen.Atom("badarg"), Stack: stack}, cause}
-}
-
-// Unwrap returns the exception.
-func (b *Badarg) Unwrap() error { return b.Exception }

@@ -135,7 +135,7 @@ func (w *world) runFunction(ctx context.Context, call kernel.Call, done func(ker
 		done(call.Undefined())
 	case etf.Convert(call.Args[0], &n) != nil:
 		stack := etf.List{etf.Tuple{call.Module, call.Function, call.Args, etf.List{}}}
-		done(kernel.Outcome{Exception: process.NewBadarg(stack, nil).Exception})
+		done(kernel.Outcome{Exception: &erlerr.Exception{Class: erlerr.ClassError, Reason: gen.Atom("badarg"), Stack: stack}})
 	default:
 		done(kernel.Outcome{Result: 2 * n})
 	}
