@@ -79,7 +79,7 @@ func (c Call) Outcome(value any, err error) Outcome {
 // Outcome is the result of a function call: a value or an exception.
 type Outcome struct {
 	Result    any
-	Exception *erlerr.Exception // nil if the function returned
+	Exception *erlerr.Exception // an error or an exit, never a throw; nil if the function returned
 	Err       error             // the error from the function, or from decoding its arguments
 }
 
@@ -162,8 +162,6 @@ func (o Outcome) exit() any {
 		return process.ReasonTerm(o.Err)
 	case e.Class == erlerr.ClassExit:
 		return e.Reason
-	case e.Class == erlerr.ClassThrow:
-		return etf.Tuple{etf.Tuple{gen.Atom("nocatch"), e.Reason}, e.Stack}
 	}
 	return etf.Tuple{e.Reason, e.Stack}
 }
@@ -185,15 +183,11 @@ func (o Outcome) erpc(ref any) any {
 
 // RPC returns the outcome as rpc:call/4 would.
 func (o Outcome) RPC() any {
-	e := o.Exception
-	switch e {
+	switch o.Exception {
 	case nil:
 		return o.Result
 	case Unavailable.Exception:
 		return etf.Tuple{gen.Atom("badrpc"), gen.Atom("nodedown")}
-	}
-	if e.Class == erlerr.ClassThrow {
-		return e.Reason
 	}
 	return etf.Tuple{gen.Atom("badrpc"), etf.Tuple{gen.Atom("EXIT"), o.exit()}}
 }
