@@ -3,6 +3,7 @@ package kernel
 import (
 	"ergo.services/ergo/gen"
 
+	"gonode/dist"
 	"gonode/etf"
 	"gonode/node/internal/process"
 )
@@ -20,8 +21,8 @@ func (netKernel) Call(in *process.Inbound) {
 	in.Drop(nil)
 }
 
-// IsAuth returns the server name and the request for a ping from the node named self, as net_adm:ping/1 would send it. The
+// IsAuth returns the call for a ping by the process from on the node named self, as net_adm:ping/1 would send it. The
 // expected reply is yes. An Erlang node disconnects if its ping gets any other reply, or none.
-func IsAuth(self gen.Atom) (name gen.Atom, request etf.Tuple) {
-	return netKernelName, etf.Tuple{gen.Atom("is_auth"), self}
+func IsAuth(self gen.Atom, from gen.PID) dist.Signal {
+	return dist.Signal{From: from, Target: dist.ToName, ToName: netKernelName, Message: etf.Tuple{gen.Atom("is_auth"), self}}
 }
