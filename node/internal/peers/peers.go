@@ -395,7 +395,7 @@ func (ps *Peers) Totals() Totals {
 		if p.next != nil {
 			t.Waiting += p.next.waitingSignals()
 		}
-		if p.conn != nil && !p.counted {
+		if p.up() { // once a connection has ended, wentDown has added its traffic to ps.totals
 			current := p.conn.Stats()
 			t.add(current)
 			t.Pending += current.Pending
