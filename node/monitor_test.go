@@ -223,7 +223,9 @@ func TestMonitorsAreRemovedOnBothSidesWhenWatcherExits(t *testing.T) {
 		x := mailbox(t, a, "")
 		require.NoError(t, x.Send(testContext(t), target, 1)) // establishes the connection
 		roundTrip(t, a, where)
-		open := func() int { return a.peers.Conn(where.name).Ours.Len() + where.peers.Conn(a.name).Theirs.Len() }
+		open := func() int {
+			return len(a.peers.Conn(where.name).Ours.All()) + len(where.peers.Conn(a.name).Theirs.All())
+		}
 		require.Eventually(t, func() bool { return open() == 0 }, patience, time.Millisecond)
 		_, err := x.Monitor(testContext(t), target)
 		require.NoError(t, err)

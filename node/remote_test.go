@@ -25,9 +25,9 @@ func TestCanceledCallIsRemovedOnBothNodes(t *testing.T) {
 	m := nextMessage(t, y)
 	cancel()
 	require.ErrorIs(t, receive(t, called), context.Canceled)
-	require.Eventually(t, func() bool { return b.peers.Conn(a.name).Theirs.Len() == 0 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return len(b.peers.Conn(a.name).Theirs.All()) == 0 }, patience, time.Millisecond)
 	require.Error(t, m.Body.(*Request).Reply(1))
-	require.Zero(t, a.peers.Conn(b.name).Ours.Len())
+	require.Empty(t, a.peers.Conn(b.name).Ours.All())
 }
 
 func TestCallFailsIfDestinationIsMissingOrInvalid(t *testing.T) {
@@ -106,7 +106,7 @@ func TestPendingCallsAreRemovedWhenCalleeExits(t *testing.T) {
 	y.CloseWith(&ExitReason{Term: gen.Atom("oops")})
 	require.ErrorContains(t, <-failed, "oops")
 	roundTrip(t, a, b)
-	require.Eventually(t, func() bool { return b.peers.Conn(a.name).Theirs.Len() == 0 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return len(b.peers.Conn(a.name).Theirs.All()) == 0 }, patience, time.Millisecond)
 }
 
 func TestLocalCallsBehaveLikeRemoteCalls(t *testing.T) {
@@ -138,7 +138,7 @@ func TestLocalCallsBehaveLikeRemoteCalls(t *testing.T) {
 		require.NoError(t, err)
 		require.ErrorIs(t, <-called, context.Canceled)
 		require.Error(t, m.Body.(*Request).Reply(1), "the caller has canceled the call")
-		require.Zero(t, n.peers.Self().Ours.Len())
+		require.Empty(t, n.peers.Self().Ours.All())
 	})
 	t.Run("nobody", func(t *testing.T) {
 		gone := mailbox(t, n, "")

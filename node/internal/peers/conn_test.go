@@ -183,13 +183,13 @@ func TestDependentsAreLimitedAndNotifiedOnDisconnect(t *testing.T) {
 		require.ErrorIs(t, c.Theirs.Add(reference(3), theirs), peers.ErrTooMany)
 		require.Equal(t, theirs, c.Theirs.Take(reference(2)))
 		require.Nil(t, c.Theirs.Get(reference(2)))
-		require.Equal(t, 1, c.Theirs.Len())
+		require.Len(t, c.Theirs.All(), 1)
 
 		b.close(t.Context())
 		<-c.Gone()
 		require.Len(t, ours.lost, 3)
 		require.Len(t, theirs.lost, 1)
-		require.Zero(t, c.Ours.Len())
+		require.Empty(t, c.Ours.All())
 	})
 }
 
