@@ -19,17 +19,8 @@ import (
 func (c *Config) wrapCallbacks() {
 	log := c.Logger
 	if resolve := c.Resolve; resolve != nil {
-		c.Resolve = func(ctx context.Context, name string) (address string, err error) {
-			found := make(chan string, 1)
-			err = runCallback(ctx, log, "Config.Resolve", func() error {
-				address, err := resolve(ctx, name)
-				found <- address
-				return err
-			})
-			if err != nil {
-				return "", err
-			}
-			return <-found, nil
+		c.Resolve = func(ctx context.Context, name string) (string, error) {
+			return callbackResult(ctx, log, "Config.Resolve", func() (string, error) { return resolve(ctx, name) })
 		}
 	}
 	if dial := c.Dial; dial != nil {
@@ -53,6 +44,19 @@ func runCallback(ctx context.Context, log *slog.Logger, name string, f func() er
 	err := safe.Run(ctx, f)
 	safe.Log(log, name, err)
 	return safe.Blame(name, err)
+}
+
+// callbackResult is like runCallback, for a function that also returns a value.
+func callbackResult[T any](ctx context.Context, log *slog.Logger, name string, f func() (T, error)) (T, error) {
+	var result, zero T
+	err := runCallback(ctx, log, name, func() (err error) {
+		result, err = f()
+		return err
+	})
+	if err != nil { // f may still be running, so result must not be read
+		return zero, err
+	}
+	return result, nil
 }
 
 // openConn calls a user-supplied function that returns a connection. If the connection arrives after openConn
@@ -129,17 +133,8 @@ type safeWriter struct {
 func (w safeWriter) Write(p []byte) (written int, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), w.limit)
 	defer cancel()
-	count := make(chan int, 1)
 	text := append([]byte(nil), p...) // copied, because the writer may still be using it after a timeout
-	err = runCallback(ctx, w.log, "Config.Console", func() error {
-		n, err := w.Writer.Write(text)
-		count <- n
-		return err
-	})
-	if err != nil {
-		return 0, err
-	}
-	return <-count, nil
+	return callbackResult(ctx, w.log, "Config.Console", func() (int, error) { return w.Writer.Write(text) })
 }
 
 // consoleTimeout is the timeout for each write to Config.Console.
