@@ -284,7 +284,7 @@ func TestConcurrentReadersSeeOrderedEvents(t *testing.T) {
 					t.Errorf("%s: %s twice in a row", node, text(ev))
 				}
 				up[node] = isUp
-				n, _ := stamp(ev)
+				n, _ := ev.stamp()
 				if n <= seq {
 					t.Errorf("event %d after %d", n, seq)
 				}
@@ -337,9 +337,9 @@ func TestDiscoveryOptionAddsDiscoveryEvents(t *testing.T) {
 	for want := range uint64(5) {
 		ev, ok := all.TryNext()
 		require.True(t, ok)
-		seq, at := stamp(ev)
+		seq, at := ev.stamp()
 		require.Equal(t, want, seq, "%v", ev)
-		require.Equal(t, want == 0, at.IsZero())
+		require.NotZero(t, at)
 	}
 }
 

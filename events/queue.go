@@ -111,7 +111,7 @@ func isDropped(ev Event) bool { return ev == nil }
 
 // drop replaces an event with nil and counts it as skipped.
 func (q *queue) drop(events []Event, i int) {
-	if seq, at := stamp(events[i]); seq > q.skipped.Seq {
+	if seq, at := events[i].stamp(); seq > q.skipped.Seq {
 		q.skipped.Seq, q.skipped.Time = seq, at
 	}
 	q.skipped.Count++
