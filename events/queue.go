@@ -80,6 +80,12 @@ func (q *queue) shrink() {
 	}
 }
 
+// isDiscovery reports whether a published event is delivered only to subscriptions with the Discovery option.
+func isDiscovery(ev Event) bool {
+	_, isAboutNode := ev.(nodeEvent)
+	return !isAboutNode
+}
+
 // dropPairs drops every NodeUp together with the NodeDown that follows it. It keeps the pair if the NodeUp is a replay,
 // because the subscriber may already consider that node up, and would then need the NodeDown.
 func (q *queue) dropPairs() {

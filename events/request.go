@@ -137,7 +137,7 @@ func (o options) wants(ev nodeEvent) bool {
 	if o.unsubscribed {
 		return false
 	}
-	if isVisitor(ev) && !o.visitors {
+	if ev.isVisitor() && !o.visitors {
 		return false
 	}
 	return o.nodeType == "" || o.nodeType == atomAll || o.nodeType == ev.nodeType()
