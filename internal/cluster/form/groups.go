@@ -135,10 +135,10 @@ func (rules *Rules) first(s bitset.Set) *node {
 // nonMembers returns the nodes that are connected to members of g, but aren't members themselves.
 func (g *group) nonMembers() bitset.Set { return g.all.Without(g.members) }
 
-// nonMembersWhere returns the non-members of g that match.
-func (rules *Rules) nonMembersWhere(g *group, matches func(*node) bool) bitset.Set {
+// filter returns the nodes in s that match.
+func (rules *Rules) filter(s bitset.Set, matches func(*node) bool) bitset.Set {
 	var found bitset.Set
-	for id := range g.nonMembers().All() {
+	for id := range s.All() {
 		if matches(rules.ids[id]) {
 			found.Add(id)
 		}

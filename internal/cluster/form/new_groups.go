@@ -21,7 +21,7 @@ func (n *node) wasInCluster() bool {
 
 // noteNewness sets g.isNew, and records which of its members are part of a cluster.
 func (rules *Rules) noteNewness(g *group) {
-	nonMembers := rules.nonMembersWhere(g, (*node).mayBeMember)
+	nonMembers := rules.filter(g.nonMembers(), (*node).mayBeMember)
 	peers := g.members.Or(nonMembers)
 	areWaiting := nonMembers.Empty()
 	for id := range g.members.All() {

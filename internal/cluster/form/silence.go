@@ -72,12 +72,7 @@ func (rules *Rules) isSuspect(n *node, members bitset.Set, orders *Orders) bool 
 // ping requests a Ping of n. It asks random ones among the given peers, preferably those without a failed pair.
 func (rules *Rules) ping(n *node, peers bitset.Set, orders *Orders) {
 	q := &Ping{To: n.Name, session: n.Up}
-	var unsuspected bitset.Set
-	for id := range peers.All() {
-		if rules.ids[id].failed.Empty() {
-			unsuspected.Add(id)
-		}
-	}
+	unsuspected := rules.filter(peers, func(peer *node) bool { return peer.failed.Empty() })
 	for _, candidates := range []bitset.Set{unsuspected, peers.Without(unsuspected)} {
 		for len(q.members) < maxAsked && !candidates.Empty() {
 			member := rules.pick(candidates)
@@ -171,7 +166,7 @@ func (rules *Rules) leftOut(g, other *group) bitset.Set {
 	if g.noAutoConnect || other.noAutoConnect {
 		return nil
 	}
-	return rules.nonMembersWhere(g, func(n *node) bool {
+	return rules.filter(g.nonMembers(), func(n *node) bool {
 		if !n.isSilent || n.view.NoAutoConnect {
 			return false
 		}

@@ -69,12 +69,7 @@ func mergeReason(g, other *group) string {
 // join, they include the unformed nodes, because the join makes Erlang's global module connect the members to those too. So does
 // restoring a connection between two members.
 func (rules *Rules) meshOf(g *group, groups []*group) bitset.Set {
-	var unformed bitset.Set
-	for _, n := range g.representatives {
-		if n.Unformed && !n.isSilent {
-			unformed.Add(n.id)
-		}
-	}
+	unformed := rules.filter(g.all, func(n *node) bool { return n.Unformed && !n.isSilent })
 	if unformed.Empty() {
 		return g.members
 	}
