@@ -146,6 +146,16 @@ func (rules *Rules) filter(s bitset.Set, matches func(*node) bool) bitset.Set {
 	return found
 }
 
+// anyNode reports whether a node in s matches.
+func (rules *Rules) anyNode(s bitset.Set, matches func(*node) bool) bool {
+	for id := range s.All() {
+		if matches(rules.ids[id]) {
+			return true
+		}
+	}
+	return false
+}
+
 // mayBeSplitting reports whether g is strict and not fully connected. It may then be in the middle of splitting, and a join
 // would make Erlang's global module disconnect more nodes.
 func (g *group) mayBeSplitting() bool { return g.strict && g.missingPair != nil }

@@ -68,7 +68,7 @@ func (rules *Rules) isKeptApart(g *group, groups []*group, orders *Orders) bool 
 	}
 	// Another Go node may have separated them, so that some can join a cluster which the local node can't see.
 	mayHaveBeenSeparated := func(n *node) bool { return !n.lostAt.IsZero() && !orders.due(n.unsureUntil) }
-	if rules.anyNode(g, mayHaveBeenSeparated) {
+	if rules.anyNode(g.all, mayHaveBeenSeparated) {
 		return true
 	}
 	isUnknown := func(n *node) bool { return n != nil && n.Topology == g.first.Topology && n.isUnknown() }

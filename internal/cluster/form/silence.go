@@ -61,12 +61,10 @@ func (rules *Rules) isSuspect(n *node, members bitset.Set, orders *Orders) bool 
 	if n.hasTimedOut || slices.ContainsFunc(rules.failedWith(n, n.failed), isUnexplained) {
 		return true
 	}
-	for id := range n.sees.Without(n.seenBy).Without(n.joining).And(members).All() {
-		if orders.due(latest(n.changedAt, rules.ids[id].changedAt).Add(conflictDelay)) {
-			return true
-		}
-	}
-	return false
+	oneSided := n.sees.Without(n.seenBy).Without(n.joining).And(members)
+	return rules.anyNode(oneSided, func(peer *node) bool {
+		return orders.due(latest(n.changedAt, peer.changedAt).Add(conflictDelay))
+	})
 }
 
 // ping requests a Ping of n. It asks random ones among the given peers, preferably those without a failed pair.
@@ -173,7 +171,7 @@ func (rules *Rules) leftOut(g, other *group) bitset.Set {
 		if n.connectable.Overlaps(other.members) { // it has returned, or another node has taken its name
 			return false
 		}
-		return !rules.anyNode(other, func(peer *node) bool { return peer.isMember() && rules.seemsBlocked(peer, n) })
+		return !rules.anyNode(other.all, func(peer *node) bool { return peer.isMember() && rules.seemsBlocked(peer, n) })
 	})
 }
 

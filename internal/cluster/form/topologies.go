@@ -84,12 +84,7 @@ func (rules *Rules) meshOf(g *group, groups []*group) bitset.Set {
 
 // lacksMemberPair reports whether two members of g aren't connected.
 func (rules *Rules) lacksMemberPair(g *group) bool {
-	for id := range g.members.All() {
-		if !rules.ids[id].missingFrom(g.members).Empty() {
-			return true
-		}
-	}
-	return false
+	return rules.anyNode(g.members, func(n *node) bool { return !n.missingFrom(g.members).Empty() })
 }
 
 // largestOf returns the largest group with members of the topology. The groups must be sorted by size.
