@@ -53,15 +53,7 @@ func (g *gateway) expose(ctx context.Context, target string) (withdraw func(), e
 		listener.Close()
 		return nil, err
 	}
-	g.tasks.Go(func() { // exits when withdraw is called
-		for {
-			tcp, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			g.tasks.Go(func() { g.forwardToGo(ctx, target, tcp) }) // exits when the connection is closed
-		}
-	})
+	g.accept(listener, func(tcp net.Conn) { g.forwardToGo(ctx, target, tcp) })
 	return func() {
 		listener.Close()
 		registered.Close()
@@ -111,13 +103,18 @@ func readGreeting(r io.Reader) (packet []byte, name string, err error) {
 
 // serve forwards the connections that h accepts to the Erlang node that it represents, until h is closed.
 func (g *gateway) serve(h *host) {
-	g.tasks.Go(func() { // exits when h is closed
+	g.accept(h, func(memory net.Conn) { g.forwardToErlang(h.name, memory) })
+}
+
+// accept calls forward in the background for each connection to a listener.
+func (g *gateway) accept(listener net.Listener, forward func(net.Conn)) {
+	g.tasks.Go(func() { // exits when the listener is closed
 		for {
-			memory, err := h.Accept()
+			c, err := listener.Accept()
 			if err != nil {
 				return
 			}
-			g.tasks.Go(func() { g.forwardToErlang(h.name, memory) }) // exits when the connection is closed
+			g.tasks.Go(func() { forward(c) }) // exits when the connection is closed
 		}
 	})
 }
