@@ -192,29 +192,24 @@ func (s *stream) await(try func() (done bool, again time.Time)) {
 		if done {
 			return
 		}
-		if again.IsZero() {
-			<-changed
-			continue
+		var timeout <-chan time.Time
+		if !again.IsZero() {
+			timeout = time.After(time.Until(again))
 		}
-		timer := time.NewTimer(time.Until(again))
 		select {
 		case <-changed:
-		case <-timer.C:
+		case <-timeout:
 		}
-		timer.Stop()
 	}
 }
 
 // isPast reports whether t is set and has been reached.
 func isPast(t time.Time) bool { return !t.IsZero() && !time.Now().Before(t) }
 
-// earlier returns the earlier of two times, ignoring a zero time.
-func earlier(a, b time.Time) time.Time {
-	if a.IsZero() {
-		return b
+// earlier returns t, or limit if that is set and comes first.
+func earlier(t, limit time.Time) time.Time {
+	if !limit.IsZero() && limit.Before(t) {
+		return limit
 	}
-	if !b.IsZero() && b.Before(a) {
-		return b
-	}
-	return a
+	return t
 }
