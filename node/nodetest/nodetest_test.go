@@ -249,7 +249,7 @@ func recordFailures(t *testing.T, test func(testing.TB)) (f *failures) {
 func TestStoreSuggestsOKForAnOKTuple(t *testing.T) {
 	store := func(reply string) string {
 		return recordFailures(t, func(t testing.TB) {
-			r := &Result{t: t, what: func() string { return "call" }, reply: term(t, reply)}
+			r := &Result{t: t, what: func() string { return "call" }, reply: toTerm(t, reply)}
 			r.Store(new(int))
 		}).text
 	}

@@ -32,7 +32,7 @@ func (p *Peer) Upload(to, request, data any) *Result {
 	c := p.process()
 	defer c.end() // aborts the upload if it is unfinished
 	address := p.address(to)
-	message := p.term(request)
+	message := toTerm(p.t, request)
 	r := &Result{t: p.t, what: func() string { return "upload" + arguments(address, message) }}
 	r.reply, r.err = p.upload(c, address, message, p.items(data))
 	if r.reply == etf.Atom("shutdown") {
@@ -91,7 +91,7 @@ func (p *Peer) items(data any) iter.Seq2[any, error] {
 	if v := reflect.ValueOf(data); isIterator(v) {
 		return itemsOf(v)
 	}
-	switch term := p.term(data).(type) {
+	switch term := toTerm(p.t, data).(type) {
 	case []byte:
 		return chunksOf(bytes.NewReader(term))
 	case etf.List:
