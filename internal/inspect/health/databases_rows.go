@@ -97,7 +97,7 @@ func (u UnequalTable) sidesIn(database []*Node) (sides [][]*Node) {
 			return nil // the next scan will show an ordinary split
 		}
 	}
-	sides = components(holders, func(a *Node) []*Node {
+	sides = Components(holders, func(a *Node) []*Node {
 		return slices.DeleteFunc(slices.Clone(holders), func(b *Node) bool { return u.Rows[a.Name] != u.Rows[b.Name] })
 	})
 	sortSides(sides)

@@ -22,12 +22,12 @@ func (v *view) separateDatabases(all [][]*Node) (found []Problem) {
 			return a == b || commonTable(members[a], members[b]) == ""
 		})
 	}
-	for _, group := range components(representatives, rivals) {
+	for _, group := range Components(representatives, rivals) {
 		var sides [][]*Node
 		for _, n := range group {
 			sides = append(sides, members[n])
 		}
-		if len(sides) > 1 { // components lists a neighbor of the first node second
+		if len(sides) > 1 { // Components lists a neighbor of the first node second
 			found = append(found, v.separate(sides, commonTable(sides[0], sides[1])))
 		}
 	}

@@ -92,7 +92,7 @@ func (v *view) sidesOf(database []*Node) [][]*Node {
 	if !isSplit {
 		return nil
 	}
-	sides := components(database, func(a *Node) (fellows []*Node) {
+	sides := Components(database, func(a *Node) (fellows []*Node) {
 		for i, b := range database {
 			if relations[a][i] == replicating && !contradict(relations[a], relations[b]) {
 				fellows = append(fellows, b)

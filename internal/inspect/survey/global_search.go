@@ -4,6 +4,8 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+
+	"gonode/internal/inspect/health"
 )
 
 const (
@@ -53,25 +55,8 @@ func differingBuckets(summaries map[string]*digests) (differing []bucket) {
 }
 
 // clustersOf groups the nodes that are connected to each other, directly or not. The names of separate clusters always differ.
-func clustersOf(summaries map[string]*digests) (clusters [][]string) {
-	isPlaced := map[string]bool{}
-	for _, first := range sortedKeys(summaries) {
-		if isPlaced[first] {
-			continue
-		}
-		isPlaced[first] = true
-		cluster := []string{first}
-		for i := 0; i < len(cluster); i++ {
-			for _, peer := range summaries[cluster[i]].Sees {
-				if summaries[peer] != nil && !isPlaced[peer] {
-					isPlaced[peer] = true
-					cluster = append(cluster, peer)
-				}
-			}
-		}
-		clusters = append(clusters, cluster)
-	}
-	return clusters
+func clustersOf(summaries map[string]*digests) [][]string {
+	return health.Components(sortedKeys(summaries), func(node string) []string { return summaries[node].Sees })
 }
 
 // suspects returns up to maxSuspects keys whose hashes differ between the nodes of a bucket. Names with several processes come
