@@ -22,17 +22,7 @@ const (
 
 // A comparison queries all nodes at the same time, and finds out how they differ. Unlike that of a job, the result of one node
 // means nothing without the others. A comparison returns for how long the oldest difference has been seen, and whether there is any.
-type comparison func(*Survey, context.Context) (age time.Duration, differs bool)
-
-func comparisons() [comparisonCount]comparison {
-	return [...]comparison{(*Survey).compareNames, (*Survey).compareRows}
-}
-
-// These are positions in the result of comparisons.
-const (
-	namesIndex      = 0
-	comparisonCount = 2
-)
+type comparison func(context.Context) (age time.Duration, differs bool)
 
 // observationTime returns how long a difference must last to be reported.
 func (s *Survey) observationTime() time.Duration {
@@ -42,15 +32,15 @@ func (s *Survey) observationTime() time.Duration {
 	return health.DifferenceTime
 }
 
-// keepComparing runs the comparison with the given index until ctx is done, or until Examine has seen enough.
-func (s *Survey) keepComparing(ctx context.Context, index int) {
+// keepComparing runs a comparison until ctx is done, or until Examine has seen enough. In that case, it sets *hasFinished with
+// the lock held.
+func (s *Survey) keepComparing(ctx context.Context, compare comparison, hasFinished *bool) {
 	select {
 	case <-s.found:
 	case <-ctx.Done():
 	}
-	compare := comparisons()[index]
 	for round := 0; ctx.Err() == nil; round++ {
-		age, differs := compare(s, ctx)
+		age, differs := compare(ctx)
 		if ctx.Err() != nil {
 			return
 		}
@@ -62,7 +52,7 @@ func (s *Survey) keepComparing(ctx context.Context, index int) {
 			pause(ctx, briefInterval, nil)
 		case s.singleRun:
 			s.mu.Lock()
-			s.compared[index] = true
+			*hasFinished = true
 			s.mu.Unlock()
 			signal(s.updated)
 			return

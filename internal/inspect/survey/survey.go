@@ -78,9 +78,9 @@ type Survey struct {
 	journal    health.Journal
 	conflicts  health.ConflictTracker
 	rows       health.RowTracker
-	compared   [comparisonCount]bool // in a single run, whether each comparison has finished
-	lastRead   time.Time             // when a client last read the results
-	lastPulse  time.Time             // when the latest pulse ended
+	compared   struct{ names, rows bool } // in a single run, whether each comparison has finished
+	lastRead   time.Time                  // when a client last read the results
+	lastPulse  time.Time                  // when the latest pulse ended
 }
 
 // member is one incarnation of a node. Copies of a member share its slices and maps, so replace those instead of modifying
@@ -132,7 +132,7 @@ func (s *Survey) Examine(ctx context.Context) {
 				n.Record(late, j.queries...)
 			}
 		}
-		if !s.compared[namesIndex] && s.hasErlangPeer(n) {
+		if !s.compared.names && s.hasErlangPeer(n) {
 			n.Record(late, health.QueryGlobal)
 		}
 	}
@@ -151,10 +151,9 @@ func (s *Survey) Run(ctx context.Context) {
 			_, _ = box.Receive(ctx)
 		})
 	}
-	s.running.Go(func() { s.keepPulsing(ctx) }) // exits when ctx is done
-	for i := range comparisonCount {
-		s.running.Go(func() { s.keepComparing(ctx, i) }) // exits when ctx is done
-	}
+	s.running.Go(func() { s.keepPulsing(ctx) })                                      // exits when ctx is done
+	s.running.Go(func() { s.keepComparing(ctx, s.compareNames, &s.compared.names) }) // exits when ctx is done
+	s.running.Go(func() { s.keepComparing(ctx, s.compareRows, &s.compared.rows) })   // exits when ctx is done
 	for evaluated := time.Now(); ctx.Err() == nil; {
 		hasResults := pause(ctx, firstInterval, s.updated)
 		isSettled := s.dispatchAll(ctx)
@@ -236,7 +235,7 @@ func (s *Survey) Members(ctx context.Context) []string {
 func (s *Survey) dispatchAll(ctx context.Context) (isSettled bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	isSettled = !s.lastPulse.IsZero() && !slices.Contains(s.compared[:], false)
+	isSettled = !s.lastPulse.IsZero() && s.compared.names && s.compared.rows
 	for _, n := range s.nodes {
 		for _, other := range s.nodes {
 			n.rescan = n.rescan || n.MustConfirmSplit(&other.Node)
