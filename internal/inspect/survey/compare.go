@@ -65,10 +65,9 @@ func (s *Survey) keepComparing(ctx context.Context, compare comparison, hasFinis
 	}
 }
 
-// queryEach calls query for all nodes concurrently. It returns the result or the error of each node.
-func queryEach[T any](nodes []string, query func(node string, result *T) error) (map[string]*T, map[string]error) {
+// queryEach calls query for all nodes concurrently. It returns the results, and adds the errors to failures.
+func queryEach[T any](nodes []string, failures map[string]error, query func(node string, result *T) error) map[string]*T {
 	results := map[string]*T{}
-	failures := map[string]error{}
 	var mu sync.Mutex
 	pace.Each(len(nodes), maxConcurrent, func(i int) {
 		result := new(T)
@@ -81,7 +80,7 @@ func queryEach[T any](nodes []string, query func(node string, result *T) error) 
 		}
 		results[nodes[i]] = result
 	})
-	return results, failures
+	return results
 }
 
 // isComparable reports whether n is an Erlang node that is connected, and isn't shutting down.
@@ -99,7 +98,7 @@ func (s *Survey) compareRows(ctx context.Context) (age time.Duration, differs bo
 	}
 	s.mu.Unlock()
 
-	copies, _ := queryEach(nodes, func(node string, result *health.Copies) error {
+	copies := queryEach(nodes, map[string]error{}, func(node string, result *health.Copies) error {
 		return s.evaluate(ctx, node, 0, program("rows"), nil, result)
 	})
 	if ctx.Err() != nil {

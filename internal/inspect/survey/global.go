@@ -115,10 +115,9 @@ func (c *nameComparison) responsive(nodes []string) []string {
 
 // readDigests returns the digests of those nodes that take part in global.
 func (c *nameComparison) readDigests(ctx context.Context, nodes []string) map[string]*digests {
-	found, failures := queryEach(nodes, func(node string, result *digests) error {
+	found := queryEach(nodes, c.failures, func(node string, result *digests) error {
 		return c.evaluate(ctx, node, 0, program("global_digests"), map[string]any{"Buckets": bucketCount}, result)
 	})
-	maps.Copy(c.failures, failures)
 	maps.DeleteFunc(found, func(_ string, d *digests) bool { return !d.TakesPart || len(d.Sums) != bucketCount })
 	return found
 }
@@ -132,20 +131,18 @@ func (c *nameComparison) findSuspects(ctx context.Context, summaries map[string]
 			wanted[node] = append(wanted[node], b.index)
 		}
 	}
-	listed, failures := queryEach(sortedKeys(wanted), func(node string, result *[]nameHash) error {
+	listed := queryEach(sortedKeys(wanted), c.failures, func(node string, result *[]nameHash) error {
 		variables := map[string]any{"Buckets": bucketCount, "Wanted": wanted[node]}
 		return c.evaluate(ctx, node, 0, program("global_hashes"), variables, result)
 	})
-	maps.Copy(c.failures, failures)
 	return suspects(differing, listed)
 }
 
 // lookUp returns what the nodes have registered for the names with the given keys.
 func (c *nameComparison) lookUp(ctx context.Context, nodes []string, keys []int64) (registries []health.Registry) {
-	found, failures := queryEach(nodes, func(node string, result *registry) error {
+	found := queryEach(nodes, c.failures, func(node string, result *registry) error {
 		return c.evaluate(ctx, node, 0, program("global_owners"), map[string]any{"Wanted": keys}, result)
 	})
-	maps.Copy(c.failures, failures)
 	isAlive := c.checkOwners(ctx, found)
 	for _, node := range c.responsive(sortedKeys(found)) {
 		own := found[node]
@@ -169,11 +166,10 @@ func (c *nameComparison) checkOwners(ctx context.Context, found map[string]*regi
 			}
 		}
 	}
-	alive, failures := queryEach(sortedKeys(owners), func(node string, result *[]gen.PID) error {
+	alive := queryEach(sortedKeys(owners), c.failures, func(node string, result *[]gen.PID) error {
 		predicate := etf.Export{Module: "erlang", Function: "is_process_alive", Arity: 1}
 		return c.Caller(node, queryTime)(ctx, "lists", "filter", result, predicate, owners[node])
 	})
-	maps.Copy(c.failures, failures)
 	isAlive := map[gen.PID]bool{}
 	for _, pids := range alive {
 		for _, pid := range *pids {
