@@ -85,11 +85,11 @@ func arguments(node string, skipFiles bool) []any {
 	return []any{etf.Export{Module: "erlang", Function: "apply", Arity: 3}, modules, functions, lists}
 }
 
-// read decodes the results of queries that were sent at begin and returned at end. Unavailable values stay zero.
-func read(results []etf.Raw, queries []query, begin, end time.Time) pulseResult {
+// read decodes the results of pulseQueries, which were sent at begin and returned at end. Unavailable values stay zero.
+func read(results []etf.Raw, begin, end time.Time) pulseResult {
 	r := pulseResult{Pulse: health.Pulse{At: end}}
-	for i, result := range results[:min(len(results), len(queries))] {
-		_ = result.Unmarshal(queries[i].result(&r))
+	for i, result := range results[:min(len(results), len(pulseQueries))] {
+		_ = result.Unmarshal(pulseQueries[i].result(&r))
 	}
 	r.Clock = clockAhead(r.clock, begin, end)
 	middle := begin.Add(end.Sub(begin) / 2)

@@ -43,7 +43,7 @@ func TestPeriodicNodeStatisticsAreDecoded(t *testing.T) {
 	} {
 		results = append(results, raw(text))
 	}
-	r := read(results, pulseQueries, begin, end)
+	r := read(results, begin, end)
 	require.Equal(t, health.Usage{Used: 20000, Limit: 1 << 20}, r.Atoms)
 	require.Equal(t, int64(5), r.Waiting)
 	require.Equal(t, []int64{40e6, 1e6, 2000, 3000}, []int64{r.Memory, r.Tables, r.Binaries, r.Heaps})
@@ -55,10 +55,10 @@ func TestPeriodicNodeStatisticsAreDecoded(t *testing.T) {
 	require.Equal(t, []string{"c@h"}, r.hidden)
 
 	results[9], results[14] = raw("1000005000"), raw("{error, enoent}")
-	r = read(results[:15], pulseQueries, begin, end)
+	r = read(results[:15], begin, end)
 	require.Zero(t, r.Clock, "the difference is within the round-trip time")
 	require.Zero(t, r.CPU)
-	require.Zero(t, read(nil, pulseQueries, begin, end).Atoms)
+	require.Zero(t, read(nil, begin, end).Atoms)
 }
 
 func TestMissingConnectionsAreReportedAfterGracePeriod(t *testing.T) {

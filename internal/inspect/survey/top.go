@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -132,10 +133,7 @@ func top(ctx context.Context, call evaluate.Call, sample Sample) ([]health.Proce
 	}
 	all := make([]health.Process, len(taken.Busiest))
 	for i, p := range taken.Busiest {
-		name := p.Name
-		if name == "" {
-			name = p.PID + " " + p.Initial
-		}
+		name := cmp.Or(p.Name, p.PID+" "+p.Initial)
 		all[i] = health.Process{
 			Name:     health.SourceName(name),
 			Memory:   p.Memory,
