@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"gonode/internal/format/contract"
 )
 
 // A stuck service makes its callers wait, crash and log errors. Those problems are only warnings, so that one cause opens
@@ -32,7 +34,7 @@ func (n *Node) stuckServices() (all []stuckService) {
 	last, _ := n.Latest()
 	for _, s := range last.Services {
 		if n.queueLevel(s) == Bad {
-			all = append(all, stuckService{s.Name, n.Name, last.callersOf(s.Name)})
+			all = append(all, stuckService{s.Name, n.Name, last.recentCalls(s.Name).Callers})
 		}
 	}
 	// The callers' symptoms may be confirmed sooner than the service's problem, so they wait for its verdict.
@@ -57,14 +59,14 @@ func (n *Node) pulsesInAftermath() []Pulse {
 	return slices.DeleteFunc(slices.Clone(n.Pulses), func(p Pulse) bool { return last.At.Sub(p.At) > aftermath })
 }
 
-// callersOf returns the nodes that have recently given up on calls to a service.
-func (p *Pulse) callersOf(service string) []string {
+// recentCalls returns the recent calls to a service. The result is zero unless callers have given up on some of them.
+func (p *Pulse) recentCalls(service string) contract.RecentCalls {
 	for _, calls := range p.Recent {
 		if calls.Name == service {
-			return calls.Callers
+			return calls
 		}
 	}
-	return nil
+	return contract.RecentCalls{}
 }
 
 // serviceCalledBy returns a stuck service on another node whose calls the given node has given up on, or nil.

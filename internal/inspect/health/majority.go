@@ -85,7 +85,7 @@ func (v *view) mayRun(name, application string, from *Node) bool {
 		return slices.Contains(from.Sees, name) // we may not have connected to it yet
 	case n.Missing != "":
 		return false
-	case n.outcome([]Query{QueryApplications}).State != Done:
+	case n.outcomeOf(QueryApplications).State != Done:
 		return true
 	}
 	return n.runs(application)

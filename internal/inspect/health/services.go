@@ -81,7 +81,7 @@ func blockedCallers(v *view) (found []Problem) {
 			last, _ := v.byName[s.node].Latest()
 			// A blockage drops to Warn when its callers begin to time out. This keeps the incident open until outageOf
 			// detects the outage.
-			beginsToTimeOut := b.level == Warn && slices.Contains(last.callersOf(s.name), n.Name)
+			beginsToTimeOut := b.level == Warn && slices.Contains(last.recentCalls(s.name).Callers, n.Name)
 			if b.level == Bad || beginsToTimeOut {
 				found = append(found, v.blockedCallersProblem(n, &b, s))
 			}
@@ -180,9 +180,9 @@ func (n *Node) queueState(s contract.Calls) queueState {
 		return queueFine
 	}
 	last, _ := n.Latest()
-	began, before, known := n.firstWaiting(s.Name)
+	began, before := n.firstWaiting(s.Name)
 	elapsed := last.At.Sub(began)
-	if !known || elapsed < time.Second {
+	if elapsed < time.Second {
 		return queueFine
 	}
 	finished := (s.Finished - s.Canceled) - (before.Finished - before.Canceled) // a caller that gives up isn't progress
@@ -235,8 +235,7 @@ func (n *Node) rejectsCalls(now contract.Calls) bool {
 
 // callHistory returns a service's counters in the latest pulses, oldest first. They are zero in a pulse in which no call waited.
 func (n *Node) callHistory(service string) []contract.Calls {
-	answered := slices.DeleteFunc(slices.Clone(n.Pulses), func(p Pulse) bool { return p.Silent })
-	pulses := recent(answered, Confirmations)
+	pulses := recent(n.answeredPulses(), Confirmations)
 	history := make([]contract.Calls, len(pulses))
 	for i, p := range pulses {
 		if at := slices.IndexFunc(p.Services, func(s contract.Calls) bool { return s.Name == service }); at >= 0 {
@@ -249,12 +248,8 @@ func (n *Node) callHistory(service string) []contract.Calls {
 // callersKeepGivingUp reports whether calls to a service were canceled in several of the latest periods. A single burst, as when
 // a caller's node goes down, doesn't count.
 func (p *Pulse) callersKeepGivingUp(service string) bool {
-	i := slices.IndexFunc(p.Recent, func(calls contract.RecentCalls) bool { return calls.Name == service })
-	if i < 0 {
-		return false
-	}
 	periods := 0
-	for age, period := range p.Recent[i].Periods {
+	for age, period := range p.recentCalls(service).Periods {
 		if age <= 2*outagePeriods && period.Canceled > 0 {
 			periods++
 		}
@@ -263,20 +258,16 @@ func (p *Pulse) callersKeepGivingUp(service string) bool {
 }
 
 // firstWaiting finds the pulse in which the service's current backlog was first seen. It returns the time of that pulse and
-// the service's counters.
-func (n *Node) firstWaiting(service string) (at time.Time, first contract.Calls, known bool) {
-	for _, p := range slices.Backward(n.Pulses) {
-		if p.Silent {
-			continue
-		}
+// the service's counters. The latest pulse must show the backlog.
+func (n *Node) firstWaiting(service string) (at time.Time, first contract.Calls) {
+	for _, p := range slices.Backward(n.answeredPulses()) {
 		i := slices.IndexFunc(p.Services, func(s contract.Calls) bool { return s.Name == service && s.Waiting >= manyCalls })
 		if i < 0 {
 			break
 		}
 		at, first = p.At, p.Services[i]
-		known = true
 	}
-	return at, first, known
+	return at, first
 }
 
 func (v *view) queueProblem(n *Node, s contract.Calls) Problem {
