@@ -10,6 +10,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// gapsOf returns the gaps between nodes. unseen maps each node to the nodes that it isn't connected to.
+func gapsOf(unseen map[string][]string) []Gap {
+	var nodes []Node
+	for name := range unseen {
+		nodes = append(nodes, Node{Name: name, Scan: &Scan{}})
+	}
+	return gapsAmong(nodes, func(n, other *Node) bool { return slices.Contains(unseen[n.Name], other.Name) })
+}
+
 func TestMissingConnectionsAreGroupedIntoGaps(t *testing.T) {
 	for name, c := range map[string]struct{ unseen, want string }{
 		"none":                            {"", ""},
@@ -28,7 +37,7 @@ func TestMissingConnectionsAreGroupedIntoGaps(t *testing.T) {
 				unseen[node] = strings.Split(others, ",")
 			}
 			got := []string{}
-			for _, gap := range Gaps(unseen) {
+			for _, gap := range gapsOf(unseen) {
 				got = append(got, strings.Join(gap.Nodes, ",")+"|"+strings.Join(gap.Others, ","))
 			}
 			require.Equal(t, strings.Fields(c.want), got)
@@ -45,7 +54,7 @@ func TestNumberOfGapsInMeshIsLimited(t *testing.T) {
 	for i, name := range names {
 		unseen[name] = slices.Delete(slices.Clone(names), i, i+1)
 	}
-	require.Len(t, Gaps(unseen), MaxGaps)
+	require.Len(t, gapsOf(unseen), MaxGaps)
 }
 
 func TestOnlyListsFromAfterBothJoinsShowGap(t *testing.T) {
