@@ -25,19 +25,16 @@ type Source interface {
 }
 
 // Routes returns the dashboard's handlers, keyed by http.ServeMux pattern. The handlers call list, possibly concurrently,
-// to get the current state of the cluster. If source is nil, the routes that need it are left out.
+// to get the current state of the cluster.
 func Routes(list func() Members, source Source) map[string]http.HandlerFunc {
-	routes := map[string]http.HandlerFunc{
-		"GET /{$}":         web.Bounded(func(w http.ResponseWriter, _ *http.Request) { writePage(w, list()) }),
-		"GET /members":     web.Bounded(func(w http.ResponseWriter, _ *http.Request) { web.WriteJSON(w, list()) }),
-		"GET /page/{file}": pageFile,
+	return map[string]http.HandlerFunc{
+		"GET /{$}":            web.Bounded(func(w http.ResponseWriter, _ *http.Request) { writePage(w, list()) }),
+		"GET /members":        web.Bounded(func(w http.ResponseWriter, _ *http.Request) { web.WriteJSON(w, list()) }),
+		"GET /page/{file}":    pageFile,
+		"GET /history":        serveHistory(source),
+		"GET /inside/{node}":  serveTop(source),
+		"DELETE /gone/{node}": serveDismiss(source),
 	}
-	if source != nil {
-		routes["GET /history"] = serveHistory(source)
-		routes["GET /inside/{node}"] = serveTop(source)
-		routes["DELETE /gone/{node}"] = serveDismiss(source)
-	}
-	return routes
 }
 
 // Handler returns a handler that serves the result of [Routes] and nothing else.
