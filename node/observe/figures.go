@@ -21,15 +21,13 @@ const maxServices = 20
 // figures returns the load figures that gonode doctor and gonode's dashboard display.
 func (t *tools) figures() contract.Figures {
 	used, _ := cpuTime(t.began)
-	limit, _ := t.systemInfo(etf.Atom("schedulers_online"))
-	schedulers, _ := limit.(int)
 	services := t.node.Stats().Services
 	return contract.Figures{
 		Program:    t.mainPackage,
 		Clock:      time.Now().UnixMicro(),
 		Uptime:     t.uptime(),
 		CPU:        10 * used,
-		Schedulers: int64(schedulers),
+		Schedulers: int64(runtime.GOMAXPROCS(0)),
 		Waiting:    runnable(),
 		Memory:     readMemory()[0].held,
 		Processes:  t.processCount(),

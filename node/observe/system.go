@@ -1,7 +1,6 @@
 package observe
 
 import (
-	"errors"
 	"os"
 	"runtime"
 	"runtime/metrics"
@@ -146,24 +145,22 @@ func hostMemory() map[string]int64 {
 	return all
 }
 
-var errNoLoad = errors.New("no load averages")
-
-// load returns the load averages of the host over 1, 5 and 15 minutes.
-func load() (averages [3]float64, err error) {
+// load returns the load averages of the host over 1, 5 and 15 minutes, and whether they are available.
+func load() (averages [3]float64, ok bool) {
 	text, err := os.ReadFile("/proc/loadavg")
 	if err != nil {
-		return averages, errNoLoad
+		return averages, false
 	}
 	fields := strings.Fields(string(text))
 	if len(fields) < len(averages) {
-		return averages, errNoLoad
+		return averages, false
 	}
 	for i := range averages {
 		if averages[i], err = strconv.ParseFloat(fields[i], 64); err != nil {
-			return averages, errNoLoad
+			return averages, false
 		}
 	}
-	return averages, nil
+	return averages, true
 }
 
 // cpuTime returns the CPU time that the program has used and the total that was available, in hundredths of a second.
