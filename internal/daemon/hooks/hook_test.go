@@ -68,7 +68,6 @@ func TestNewRejectsInvalidHooks(t *testing.T) {
 		"neither":       {Name: "x"},
 		"use two hooks": {Command: []string{"x"}, URL: "http://h/"},
 		"only webhooks": {Command: []string{"x"}, SecretFile: short},
-		"unknown input": {Command: []string{"x"}, Input: "xml"},
 		"negative":      {Command: []string{"x"}, Queue: -1},
 		"unknown event": {Command: []string{"x"}, Events: Filter{"up"}},
 		"has 9 bytes":   {URL: "http://h/", SecretFile: short},

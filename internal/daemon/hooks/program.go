@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -22,7 +21,8 @@ import (
 func (h *activeHook) runProgram(ctx context.Context, ev eventjson.Event) (string, error) {
 	members := slices.DeleteFunc(h.runner.cfg.Hub.Members(), func(up events.NodeUp) bool { return up.Visitor })
 	env := append(program.Environ(), h.environment(ev, len(members))...)
-	return program.Program{Command: h.Command, Env: env, Stdin: h.input(ev, members), Timeout: h.Timeout}.Tail(ctx)
+	stdin := bytes.NewReader(append(ev.JSON(), '\n'))
+	return program.Program{Command: h.Command, Env: env, Stdin: stdin, Timeout: h.Timeout}.Tail(ctx)
 }
 
 // warnIfNotInstalled logs a warning if the hook's program can't be found, which would otherwise first show when an event is
@@ -106,23 +106,4 @@ func text[T any](value *T) string {
 		return ""
 	}
 	return fmt.Sprint(*value)
-}
-
-// input returns the standard input of the program.
-func (h *activeHook) input(ev eventjson.Event, members []events.NodeUp) io.Reader {
-	switch h.Input {
-	case InputNone:
-		return nil
-	case InputMembers:
-		var b strings.Builder
-		for _, m := range members {
-			kind := "visible"
-			if m.Hidden {
-				kind = "hidden"
-			}
-			fmt.Fprintf(&b, "%s\t%s\t%s\n", m.Node, kind, m.Time.UTC().Format(time.RFC3339Nano))
-		}
-		return strings.NewReader(b.String())
-	}
-	return bytes.NewReader(append(ev.JSON(), '\n'))
 }

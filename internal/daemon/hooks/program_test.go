@@ -157,22 +157,6 @@ func requireFile(t *testing.T, path, want string) {
 	require.Equal(t, want, strings.ReplaceAll(string(got), "GONODE_EVENT_MEMBERS=1\n", "GONODE_EVENT_MEMBERS=0\n"))
 }
 
-// The list of members uses Serf's format.
-func TestProgramReceivesMembersOnStdin(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "out")
-	r := runHooks(t, t.Context(), Hook{
-		Command: []string{"/bin/sh", "-c", `cat > "$0"`, path}, Events: Filter{"nodedown"}, Input: InputMembers,
-	})
-	at := time.Date(2026, 5, 4, 3, 2, 1, 0, time.UTC)
-	r.hub.Publish(events.NodeUp{Node: "a@h", Time: at})
-	r.hub.Publish(events.NodeUp{Node: "b@h", Hidden: true, Time: at})
-	r.hub.Publish(events.NodeDown{Node: "c@h"})
-	require.EqualValues(t, 1, r.finish(t)[0].OK)
-	got, err := os.ReadFile(path)
-	require.NoError(t, err)
-	require.Equal(t, "a@h\tvisible\t2026-05-04T03:02:01Z\nb@h\thidden\t2026-05-04T03:02:01Z\n", string(got))
-}
-
 func TestFailedProgramsAreCountedAndLogged(t *testing.T) {
 	r := runHooks(t, t.Context(),
 		Hook{Name: "bad", Command: []string{"/bin/sh", "-c", "echo the disk is full >&2; exit 3"}},
