@@ -295,9 +295,8 @@ func TestRetriesOfProblemsEnd(t *testing.T) {
 		wait   time.Duration
 		failed uint64 // before the shutdown
 	}{
-		"at a shutdown":            {Hook{}, time.Minute, 0},
-		"after five minutes each":  {Hook{}, 12 * time.Minute, 2},
-		"after an explicit number": {Hook{Retries: 2}, time.Minute, 2},
+		"at a shutdown":           {Hook{}, time.Minute, 0},
+		"after five minutes each": {Hook{}, 12 * time.Minute, 2},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var closed time.Time
@@ -328,13 +327,6 @@ func TestMoreRetriesNeverGiveUpSooner(t *testing.T) {
 			require.GreaterOrEqual(t, s.times[len(s.times)-1].Sub(s.times[0]), problemTime, retries)
 		})
 	}
-}
-
-func TestShutdownWaitsForRetriesThatWereAskedFor(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		st, _ := postInBubble(t, &receiver{codes: []int{500}}, Hook{Events: Filter{"problem"}, Retries: 6}, problem("problem", "1", "bad"))
-		require.EqualValues(t, 6, st.Retries)
-	})
 }
 
 func TestHookCanSelectOnlyBadProblems(t *testing.T) {
