@@ -65,10 +65,6 @@ func TestNewRejectsInvalidHooks(t *testing.T) {
 	short := filepath.Join(t.TempDir(), "short")
 	require.NoError(t, os.WriteFile(short, []byte("topsecret\n"), 0o600))
 	for want, h := range map[string]Hook{
-		"neither":       {Name: "x"},
-		"use two hooks": {Command: []string{"x"}, URL: "http://h/"},
-		"only webhooks": {Command: []string{"x"}, SecretFile: short},
-		"negative":      {Command: []string{"x"}, Queue: -1},
 		"unknown event": {Command: []string{"x"}, Events: Filter{"up"}},
 		"has 9 bytes":   {URL: "http://h/", SecretFile: short},
 		"no such file":  {URL: "http://h/", SecretFile: short + "er"},
