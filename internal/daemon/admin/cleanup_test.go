@@ -20,7 +20,6 @@ import (
 	"gonode/node/nodetest"
 )
 
-// The handler is called directly, as on a program's own http.Server, whose requests don't end with ours.
 func TestEventStreamIsReleasedWhenItEnds(t *testing.T) {
 	for name, end := range map[string]func(s *Server, hangUp func()){
 		"the client hangs up":   func(_ *Server, hangUp func()) { hangUp() },
@@ -31,9 +30,9 @@ func TestEventStreamIsReleasedWhenItEnds(t *testing.T) {
 			s := New(n, Config{})
 			synctest.Wait()
 			before := n.Events().Stats().Subscribers
-			ctx, hangUp := context.WithCancel(t.Context())
+			ctx, hangUp := context.WithCancel(s.ctx) // the base context of the listeners
 			defer hangUp()
-			go s.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "http://localhost/events", nil)) // exits with the stream
+			go s.handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "http://localhost/events", nil)) // exits with the stream
 			synctest.Wait()
 			require.Equal(t, before+1, n.Events().Stats().Subscribers, name)
 

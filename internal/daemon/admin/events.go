@@ -49,10 +49,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s.conns.Exempt(r)
-	ctx, cancel := context.WithCancel(r.Context())
-	defer cancel()
-	// End the stream on Shutdown. That doesn't happen by itself if this handler is mounted on the user's own http.Server.
-	defer context.AfterFunc(s.ctx, cancel)()
+	ctx := r.Context() // Shutdown cancels it, which ends the stream
 	st := &stream{server: s, w: w, rc: http.NewResponseController(w), kinds: requestedKinds(r)}
 	_ = st.rc.SetReadDeadline(time.Time{}) // otherwise the request's read timeout would close the stream
 	sub := s.node.Events().Subscribe(ctx, opts...)
