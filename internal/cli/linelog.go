@@ -26,13 +26,7 @@ func newChildHandler(w io.Writer, level slog.Leveler) slog.Handler {
 // A layout function returns the text to print before and after the attributes of a record. It may change the attributes.
 type layout func(*slog.Record) (before, after string)
 
-// lineHandler writes attributes as slog.TextHandler does, and leaves the rest of the line to a layout.
-type lineHandler struct {
-	slog.Handler // formats the attributes into out.attrs
-	out          *lineOutput
-}
-
-// lineOutput is shared by a lineHandler and the handlers derived from it.
+// lineOutput is shared by a handler from newLineHandler and the handlers derived from it.
 type lineOutput struct {
 	layout layout
 	w      io.Writer
@@ -41,29 +35,23 @@ type lineOutput struct {
 	attrs bytes.Buffer
 }
 
+// newLineHandler returns a handler that writes attributes as slog.TextHandler does, and leaves the rest of the line to a layout.
 func newLineHandler(w io.Writer, level slog.Leveler, l layout) slog.Handler {
 	out := &lineOutput{layout: l, w: w}
-	return lineHandler{slog.NewTextHandler(&out.attrs, &slog.HandlerOptions{Level: level}), out}
+	return &interceptor{slog.NewTextHandler(&out.attrs, &slog.HandlerOptions{Level: level}), out.write}
 }
 
-func (h lineHandler) Handle(ctx context.Context, r slog.Record) error {
-	before, after := h.out.layout(&r)
+// write writes the line for r. The text handler formats the attributes into out.attrs.
+func (out *lineOutput) write(ctx context.Context, text slog.Handler, r slog.Record) error {
+	before, after := out.layout(&r)
 	r.Message = ""
-	h.out.mu.Lock()
-	defer h.out.mu.Unlock()
-	h.out.attrs.Reset()
-	if err := h.Handler.Handle(ctx, r); err != nil {
+	out.mu.Lock()
+	defer out.mu.Unlock()
+	out.attrs.Reset()
+	if err := text.Handle(ctx, r); err != nil {
 		return err
 	}
-	_, attrs, _ := strings.Cut(strings.TrimSuffix(h.out.attrs.String(), "\n"), ` msg=""`)
-	_, err := io.WriteString(h.out.w, before+attrs+after+"\n")
+	_, attrs, _ := strings.Cut(strings.TrimSuffix(out.attrs.String(), "\n"), ` msg=""`)
+	_, err := io.WriteString(out.w, before+attrs+after+"\n")
 	return err
-}
-
-func (h lineHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return lineHandler{h.Handler.WithAttrs(attrs), h.out}
-}
-
-func (h lineHandler) WithGroup(name string) slog.Handler {
-	return lineHandler{h.Handler.WithGroup(name), h.out}
 }

@@ -37,7 +37,10 @@ func (a *App) NewLogger(level, format string) (*slog.Logger, *slog.LevelVar) {
 	a.Log.Format = format
 	v := new(slog.LevelVar)
 	v.Set(LogLevel(level))
-	return slog.New(hintHandler{newLogHandler(&a.Log, format, v, a.hasColors(a.Stderr)), a}), v
+	addHint := func(ctx context.Context, next slog.Handler, r slog.Record) error {
+		return next.Handle(ctx, a.withHint(r))
+	}
+	return slog.New(&interceptor{newLogHandler(&a.Log, format, v, a.hasColors(a.Stderr)), addHint}), v
 }
 
 // ErrorLogger returns a logger that writes only errors.
@@ -60,22 +63,23 @@ func newLogHandler(w io.Writer, format string, level slog.Leveler, color bool) s
 	return slog.NewTextHandler(w, opts)
 }
 
-// hintHandler applies App.withHint to records before it passes them on.
-type hintHandler struct {
+// interceptor is a slog.Handler that leaves each record to a function, which passes it on to the wrapped handler. It is
+// used as a pointer, so that programs can compare handlers.
+type interceptor struct {
 	slog.Handler
-	app *App
+	handle func(ctx context.Context, next slog.Handler, r slog.Record) error
 }
 
-func (h hintHandler) Handle(ctx context.Context, r slog.Record) error {
-	return h.Handler.Handle(ctx, h.app.withHint(r))
+func (h *interceptor) Handle(ctx context.Context, r slog.Record) error {
+	return h.handle(ctx, h.Handler, r)
 }
 
-func (h hintHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return hintHandler{h.Handler.WithAttrs(attrs), h.app}
+func (h *interceptor) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return &interceptor{h.Handler.WithAttrs(attrs), h.handle}
 }
 
-func (h hintHandler) WithGroup(name string) slog.Handler {
-	return hintHandler{h.Handler.WithGroup(name), h.app}
+func (h *interceptor) WithGroup(name string) slog.Handler {
+	return &interceptor{h.Handler.WithGroup(name), h.handle}
 }
 
 // maxLogQueue limits the size of a LogQueue in bytes. An empty queue accepts a line of any size.
@@ -176,30 +180,14 @@ func (q *LogQueue) await() {
 // written, so that they are not lost if the program exits right afterwards, as in log.Fatal. It doesn't wait while the
 // output is blocked.
 func (q *LogQueue) Synchronous(log *slog.Logger, level slog.Level) *slog.Logger {
-	return slog.New(synchronous{log.Handler(), q, level})
-}
-
-// synchronous is the slog.Handler behind LogQueue.Synchronous.
-type synchronous struct {
-	slog.Handler
-	queue *LogQueue
-	level slog.Level
-}
-
-func (s synchronous) Handle(ctx context.Context, r slog.Record) error {
-	err := s.Handler.Handle(ctx, r)
-	if r.Level >= s.level {
-		s.queue.await()
+	handleAndWait := func(ctx context.Context, next slog.Handler, r slog.Record) error {
+		err := next.Handle(ctx, r)
+		if r.Level >= level {
+			q.await()
+		}
+		return err
 	}
-	return err
-}
-
-func (s synchronous) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return synchronous{s.Handler.WithAttrs(attrs), s.queue, s.level}
-}
-
-func (s synchronous) WithGroup(name string) slog.Handler {
-	return synchronous{s.Handler.WithGroup(name), s.queue, s.level}
+	return slog.New(&interceptor{log.Handler(), handleAndWait})
 }
 
 // Flush waits up to FlushTime for all queued lines to be written.
