@@ -30,7 +30,7 @@ func writeDocument(p Printer, value any) error {
 	if err != nil {
 		return fmt.Errorf("encode the output: %w", err)
 	}
-	return p.write(string(text))
+	return Write(p.W, string(text))
 }
 
 // encode returns value as a JSON object on one line, with the version as its first field.

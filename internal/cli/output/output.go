@@ -102,7 +102,7 @@ func Text(p Printer, text string) error {
 	for line := range strings.Lines(text) {
 		b.WriteString(printable(strings.TrimSuffix(line, "\n")) + "\n")
 	}
-	return p.write(b.String())
+	return Write(p.W, b.String())
 }
 
 // printable replaces control characters, which a remote node could use to manipulate the terminal.
@@ -115,8 +115,9 @@ func printable(s string) string {
 	}, s)
 }
 
-func (p Printer) write(text string) error {
-	if _, err := io.WriteString(p.W, text); err != nil {
+// Write writes a command's output to w as it is.
+func Write(w io.Writer, text string) error {
+	if _, err := io.WriteString(w, text); err != nil {
 		return fmt.Errorf("write the output: %w", err)
 	}
 	return nil

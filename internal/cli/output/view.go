@@ -95,7 +95,7 @@ func (s *Stream[T]) line(text string) error {
 	if text == "" {
 		return nil
 	}
-	return s.p.write(text + "\n")
+	return Write(s.p.W, text+"\n")
 }
 
 type cell struct {
@@ -123,7 +123,7 @@ func (s *Stream[T]) table(items []T) error {
 	for _, row := range rows {
 		s.writeRow(&b, row)
 	}
-	return s.p.write(b.String())
+	return Write(s.p.W, b.String())
 }
 
 // chooseColumns removes the optional columns that are empty for all items, if the output is a terminal.

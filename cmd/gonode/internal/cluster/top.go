@@ -230,8 +230,5 @@ func (l topSample) draw(p output.Printer) error {
 	}
 	lines := strings.Split(l.text(p), "\n")
 	lines = lines[:min(len(lines), height-1)]
-	if _, err := fmt.Fprint(p.W, screenHome+strings.Join(lines, lineEnd)+lineEnd+screenRest); err != nil {
-		return fmt.Errorf("write the output: %w", err)
-	}
-	return nil
+	return output.Write(p.W, screenHome+strings.Join(lines, lineEnd)+lineEnd+screenRest)
 }

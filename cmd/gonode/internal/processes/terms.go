@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"math"
 	"regexp"
@@ -147,10 +146,7 @@ func writeTerm(p output.Printer, term any, inElixir bool) (bool, error) {
 	default:
 		return false, nil
 	}
-	if _, err := io.WriteString(p.W, text); err != nil {
-		return true, fmt.Errorf("write the output: %w", err)
-	}
-	return true, nil
+	return true, output.Write(p.W, text)
 }
 
 // names formats each element of a list on its own line, without quotes. Any other term is treated as a single element.

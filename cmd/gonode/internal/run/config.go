@@ -3,7 +3,6 @@ package run
 import (
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"gonode/internal/cli"
+	"gonode/internal/cli/output"
 	"gonode/internal/daemon/service"
 	"gonode/internal/util/input"
 	"gonode/strategy"
@@ -87,8 +87,5 @@ func (f *rbacFlags) run(ctx context.Context, a *cli.App, fs *pflag.FlagSet) erro
 	if len(roles) == 0 {
 		return cli.WithHint(cli.Usagef("no topology uses the kubernetes strategy"), "use --strategy kubernetes with its options, or --config")
 	}
-	if _, err := io.WriteString(a.Stdout, strings.Join(roles, "---\n")); err != nil {
-		return fmt.Errorf("write the output: %w", err)
-	}
-	return nil
+	return output.Write(a.Stdout, strings.Join(roles, "---\n"))
 }

@@ -2,13 +2,12 @@ package run
 
 import (
 	"errors"
-	"fmt"
-	"io"
 
 	"github.com/spf13/cobra"
 
 	"gonode/cmd/gonode/internal/elixirconfig"
 	"gonode/internal/cli"
+	"gonode/internal/cli/output"
 	"gonode/internal/util/input"
 )
 
@@ -57,8 +56,8 @@ func importCommand(a *cli.App) *cobra.Command {
 					"they have the form k8s: [strategy: Cluster.Strategy.Kubernetes, config: [...]]; "+
 						"config :skycluster and {DNSCluster, query: ...} are also converted")
 			}
-			if _, err := io.WriteString(a.Stdout, c.convert(topologies)); err != nil {
-				return fmt.Errorf("write the output: %w", err)
+			if err := output.Write(a.Stdout, c.convert(topologies)); err != nil {
+				return err
 			}
 			if c.isShared {
 				a.Notef("the topologies have cluster: %s, so that their nodes are one cluster; "+

@@ -276,8 +276,5 @@ func (d *demo) printText(format string, args ...any) error {
 	if !d.p.Text() {
 		return nil
 	}
-	if _, err := fmt.Fprintf(d.p.W, format, args...); err != nil {
-		return fmt.Errorf("write the output: %w", err)
-	}
-	return nil
+	return output.Write(d.p.W, fmt.Sprintf(format, args...))
 }
