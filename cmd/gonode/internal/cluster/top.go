@@ -101,14 +101,11 @@ func (f *topFlags) sample(ctx context.Context, a *cli.App, target string, show f
 		return err
 	}
 	defer t.Close()
-	call := func(ctx context.Context, module, function string, result any, args ...any) error {
-		return t.From.RPC(ctx, t.Name, module, function, result, args...)
-	}
 	sample := survey.Sample{Order: f.order, Lines: f.lines, Duration: f.interval}
 	for taken := 0; f.count == 0 || taken < f.count; taken++ {
 		timed, cancel := context.WithTimeout(ctx, f.interval+f.timeout)
 		l := topSample{Node: t.Name, Watched: f.interval.Seconds()}
-		err = sample.Take(timed, call, &l)
+		err = sample.Take(timed, t.RPC, &l)
 		if errors.Is(err, node.ErrUndef) {
 			err = cli.WithHint(err, "only Erlang nodes, and Go nodes built with package daemon, report their activity")
 		}

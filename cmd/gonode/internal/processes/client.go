@@ -52,7 +52,7 @@ func Client(a *cli.App) *cobra.Command {
 			var described contract.Service
 			err = flags.With(cmd.Context(), a, target, timeout, func(ctx context.Context, t remote.Target) error {
 				target = t.Name
-				return t.From.RPC(ctx, target, contract.Module, contract.Func, etf.OK(&described), service.Name)
+				return t.RPC(ctx, contract.Module, contract.Func, etf.OK(&described), service.Name)
 			})
 			if err != nil {
 				return fmt.Errorf("client: %w", explainDescribeError(err, target))

@@ -45,15 +45,12 @@ func callInputs(module, function string, args []any, trace bool) map[string]any 
 
 // run evaluates one of the embedded programs on the target.
 func (t Target) run(ctx context.Context, program string, inputs map[string]any) (answer any, err error) {
-	call := func(ctx context.Context, module, function string, result any, args ...any) error {
-		return t.From.RPC(ctx, t.Name, module, function, result, args...)
-	}
 	session, err := t.From.Mailbox("") // see leader.erl
 	if err != nil {
 		return nil, err
 	}
 	inputs["Session"] = session.PID()
-	err = evaluate.Program{Files: programs, Name: program}.Run(ctx, call, inputs, &answer)
+	err = evaluate.Program{Files: programs, Name: program}.Run(ctx, t.RPC, inputs, &answer)
 	if err == nil {
 		// This call returns when the emulator's reports of crashed processes have been logged. It fails if the code has
 		// stopped the node, which doesn't change the result.

@@ -17,10 +17,15 @@ type Target struct {
 	Name string     // the name of the remote node
 }
 
+// RPC runs module:function(args...) on the target, and decodes what it returns into result.
+func (t Target) RPC(ctx context.Context, module, function string, result any, args ...any) error {
+	return t.From.RPC(ctx, t.Name, module, function, result, args...)
+}
+
 // Call runs module:function(args...) on the target.
 func (t Target) Call(ctx context.Context, module, function string, args ...any) (any, error) {
 	var result any
-	err := t.From.RPC(ctx, t.Name, module, function, &result, args...)
+	err := t.RPC(ctx, module, function, &result, args...)
 	return result, err
 }
 
@@ -33,7 +38,7 @@ func (t Target) Eval(ctx context.Context, text string) (value any, isElixir bool
 		return value, false, err
 	}
 	var parsed etf.Raw
-	failed := t.From.RPC(ctx, t.Name, "Elixir.Code", "string_to_quoted", &parsed, []byte(text))
+	failed := t.RPC(ctx, "Elixir.Code", "string_to_quoted", &parsed, []byte(text))
 	if errors.Is(failed, node.ErrUndef) && inErlang(text) != text {
 		return nil, false, cli.WithHint(err, "Elixir is not available on the node. In Erlang, write %s", inErlang(text))
 	}
