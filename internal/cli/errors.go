@@ -150,14 +150,10 @@ func distCode(err error) int {
 	if errors.Is(err, handshake.ErrTimeout) {
 		return ExitTimeout
 	}
-	for _, refusal := range []error{
-		handshake.ErrCookie, handshake.ErrFlags, handshake.ErrNotAllowed, handshake.ErrNok, handshake.ErrAlive,
+	if syserr.Is(err, handshake.ErrCookie, handshake.ErrFlags, handshake.ErrNotAllowed, handshake.ErrNok, handshake.ErrAlive,
 		handshake.ErrName, handshake.ErrHangup,
-		handshake.ErrOldVersion, handshake.ErrTLS, handshake.ErrCertificate, handshake.ErrBusy,
-	} {
-		if errors.Is(err, refusal) {
-			return ExitRefused
-		}
+		handshake.ErrOldVersion, handshake.ErrTLS, handshake.ErrCertificate, handshake.ErrBusy) {
+		return ExitRefused
 	}
 	return ExitOK
 }

@@ -3,7 +3,6 @@ package run
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -103,15 +102,10 @@ func runDemo(ctx context.Context, a *cli.App, p output.Printer, duration time.Du
 		port:     epmdPort,
 		up:       map[string]bool{},
 	}
-	err := d.run(ctx)
-	if err == nil {
-		return nil
+	if err := service.UnlessDone(ctx, d.run(ctx)); err != nil {
+		return fmt.Errorf("demo: %w", err)
 	}
-	isContextError := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
-	if isContextError && ctx.Err() != nil { // the normal end
-		return nil
-	}
-	return fmt.Errorf("demo: %w", err)
+	return nil
 }
 
 // demo runs three nodes and prints the events of the first one. It is not safe for concurrent use.
