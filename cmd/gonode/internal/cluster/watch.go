@@ -326,7 +326,7 @@ func (f *watchFlags) follow(ctx context.Context, a *cli.App, d *daemon, c *track
 		}
 		switch r.state {
 		case streamNew:
-			return d.requestError(ctx, ctx, responseTime, err)
+			return fmt.Errorf("ask %s: %w", d, err)
 		case streamFinished:
 			if errors.Is(err, io.EOF) {
 				return nil
