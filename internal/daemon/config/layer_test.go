@@ -43,7 +43,7 @@ func TestLaterLayersOverrideEarlierOnesKeyByKey(t *testing.T) {
 		Value{Key: "topologies.c.strategy", Text: "local-epmd", Origin: flagOrigin("strategy")},
 		Value{Key: "topologies.b.interval", Text: "7s", Origin: flagOrigin("option")},
 		Value{Key: "topologies.a.interfaces", YAML: "[eth0, '10.0.0.1']", Origin: flagOrigin("set")})
-	c, err := Merge(more(), file, nil, env, flags)
+	c, err := Merge(more(), file, env, flags)
 	require.NoError(t, err)
 	require.Equal(
 		t, []time.Duration{30 * time.Second, 2 * time.Second, time.Second},

@@ -60,9 +60,6 @@ func (p *portWithoutInput) awaitNodeExit(ctx context.Context) bool {
 
 // descriptor describes an open file of a process. It returns nil if the file isn't open or may not be inspected.
 func descriptor(pid, fd int) os.FileInfo {
-	info, err := os.Stat(fmt.Sprintf("/proc/%d/fd/%d", pid, fd))
-	if err != nil {
-		return nil
-	}
+	info, _ := os.Stat(fmt.Sprintf("/proc/%d/fd/%d", pid, fd))
 	return info
 }

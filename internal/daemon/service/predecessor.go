@@ -57,7 +57,7 @@ func awaitPredecessor(ctx context.Context, cfg node.Config, systemd *sdnotify.No
 	defer cancel()
 	announce := sync.OnceFunc(func() {
 		const status = "waiting for the node with the same name to shut down"
-		cmp.Or(cfg.Logger, slog.Default()).Info(status, "name", cfg.Name)
+		cfg.Logger.Info(status, "name", cfg.Name)
 		extending.Go(func() { systemd.Extend(waiting, status) }) // exits when waiting is canceled
 	})
 	since := time.Now()
