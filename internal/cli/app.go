@@ -6,10 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"os/signal"
 	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -93,6 +96,13 @@ func flagError(cmd *cobra.Command, err error) error {
 		return WithHint(usage, "did you mean --%s?", near)
 	}
 	return usage
+}
+
+// UntilSignal returns a context that is canceled by SIGINT or SIGTERM. A second signal kills the program.
+func UntilSignal() context.Context {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // restore default signal handling, so that a second signal kills the process
+	return ctx
 }
 
 // Execute runs the command in args, prints its error and returns the exit code.
