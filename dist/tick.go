@@ -3,6 +3,8 @@ package dist
 import (
 	"fmt"
 	"time"
+
+	"gonode/internal/util/pace"
 )
 
 // This file has the rules for ticks: when the write loop sends one, and when the receive loop gives up on a silent peer.
@@ -33,10 +35,7 @@ func (c *Conn) SetTickTime(d time.Duration) {
 
 // tickNow makes the write loop restart its timer with the current interval, and send a tick now.
 func (c *Conn) tickNow() {
-	select {
-	case c.ticking <- struct{}{}:
-	default:
-	}
+	pace.Signal(c.ticking)
 }
 
 // minPace is the shortest tick interval that keepPace may choose.

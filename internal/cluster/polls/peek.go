@@ -3,6 +3,8 @@ package polls
 import (
 	"context"
 	"time"
+
+	"gonode/internal/util/pace"
 )
 
 const (
@@ -22,7 +24,7 @@ func (t *Tracker) StartPeeks() {
 	}
 	t.isAwaited = true
 	for l := range t.loops {
-		signal(l.awaited)
+		pace.Signal(l.awaited)
 	}
 }
 
@@ -31,7 +33,7 @@ func (t *Tracker) Scan() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for l := range t.loops {
-		signal(l.scan)
+		pace.Signal(l.scan)
 	}
 }
 

@@ -54,12 +54,12 @@ func (s *Survey) keepComparing(ctx context.Context, compare comparison, hasFinis
 			s.mu.Lock()
 			*hasFinished = true
 			s.mu.Unlock()
-			signal(s.updated)
+			pace.Signal(s.updated)
 			return
 		case isConfirming:
 			pause(ctx, followInterval, nil)
 		default:
-			signal(s.updated)
+			pace.Signal(s.updated)
 			pause(ctx, compareInterval, nil)
 		}
 	}

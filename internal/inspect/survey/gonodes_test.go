@@ -13,6 +13,7 @@ import (
 	"gonode/etf"
 	"gonode/internal/format/contract"
 	"gonode/internal/inspect/health"
+	"gonode/internal/util/pace"
 	"gonode/node"
 	"gonode/node/nodetest"
 	"gonode/node/observe"
@@ -140,7 +141,7 @@ func TestGoNodeThatStopsRightAfterJoiningIsNotMissing(t *testing.T) {
 		w.after(time.Minute)
 		w.sleep(time.Second)
 		w.after(firstInterval) // the next pulse comes while the results of this one are being evaluated
-		signal(w.survey.updated)
+		pace.Signal(w.survey.updated)
 		n := w.join("job1@127.0.0.1")
 		w.after(time.Millisecond)
 		c, _, _ := w.survey.Cluster()

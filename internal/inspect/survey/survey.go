@@ -12,6 +12,7 @@ import (
 
 	"gonode/internal/inspect/health"
 	"gonode/internal/util/input"
+	"gonode/internal/util/pace"
 	"gonode/node"
 )
 
@@ -180,7 +181,7 @@ func (s *Survey) keepPulsing(ctx context.Context) {
 		if pulses == 1 {
 			close(s.found)
 		}
-		signal(s.updated)
+		pace.Signal(s.updated)
 		pause(ctx, firstInterval, nil) // ignore Wake during this pause, so that a burst of changes causes only one pulse
 		switch {
 		case pulses < health.Confirmations:
@@ -270,14 +271,6 @@ func (n *member) needsMoreResults() bool {
 	return slices.ContainsFunc(n.jobs[:], func(p jobState) bool { return p.needed })
 }
 
-// signal sends on c without blocking.
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // pause waits until d has passed, ctx is done or wake is signaled. It reports whether wake was signaled.
 func pause(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
 	select {
@@ -295,7 +288,7 @@ func keep[T any](results []T, latest T) []T {
 }
 
 // Wake requests a pulse without delay, because something has changed.
-func (s *Survey) Wake() { signal(s.wake) }
+func (s *Survey) Wake() { pace.Signal(s.wake) }
 
 // isIdle reports whether no client is reading the results. The caller must hold the lock.
 func (s *Survey) isIdle() bool { return time.Since(s.lastRead) > idleAfter }

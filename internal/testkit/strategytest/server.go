@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"gonode/internal/util/pace"
 )
 
 // Server is an HTTP server that tracks its connections.
@@ -41,10 +43,7 @@ func (s *Server) count(delta int) int {
 	defer s.mu.Unlock()
 	s.open += delta
 	if delta < 0 {
-		select {
-		case s.changed <- struct{}{}:
-		default:
-		}
+		pace.Signal(s.changed)
 	}
 	return s.open
 }

@@ -1,4 +1,4 @@
-// Package pace controls the timing of work: sleeping, jitter, limited concurrency and repeated dials.
+// Package pace controls the timing of work: sleeping, waking, jitter, limited concurrency and repeated dials.
 package pace
 
 import (
@@ -15,6 +15,15 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 		return true
 	case <-ctx.Done():
 		return false
+	}
+}
+
+// Signal wakes the goroutine that receives from c, and never blocks. With a buffer of one, signals that haven't been received
+// yet count as one.
+func Signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
 	}
 }
 

@@ -20,6 +20,13 @@ func TestSleep(t *testing.T) {
 	})
 }
 
+func TestPendingSignalsCountAsOne(t *testing.T) {
+	wake := make(chan struct{}, 1)
+	Signal(wake)
+	Signal(wake)
+	require.Len(t, wake, 1)
+}
+
 func TestJitter(t *testing.T) {
 	for range 1000 {
 		require.InDelta(t, time.Minute, Jitter(time.Minute), float64(12*time.Second))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"gonode/internal/util/pace"
 	"gonode/node/internal/process"
 )
 
@@ -49,10 +50,7 @@ func (s *serviceProcess) noteProgress(t *task) {
 	if t.call != nil && s.workers > 1 {
 		return
 	}
-	select {
-	case s.progress <- struct{}{}:
-	default:
-	}
+	pace.Signal(s.progress)
 }
 
 // stopIfStalled calls stop once one function has run for stopWait.
