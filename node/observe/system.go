@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gonode/etf"
+	"gonode/internal/util/procstat"
 	"gonode/node/internal/kernel"
 )
 
@@ -167,16 +168,7 @@ func load() (averages [3]float64, ok bool) {
 // used is 0 on systems other than Linux.
 func cpuTime(began time.Time) (used, total int64) {
 	total = time.Since(began).Milliseconds() / 10 * int64(runtime.GOMAXPROCS(0))
-	text, err := os.ReadFile("/proc/self/stat")
-	if err != nil {
-		return 0, total
-	}
-	_, rest, _ := strings.Cut(string(text), ") ") // skip the program name, which may contain spaces
-	const user, system = 11, 12
-	if fields := strings.Fields(rest); len(fields) > system {
-		u, _ := strconv.ParseInt(fields[user], 10, 64)
-		s, _ := strconv.ParseInt(fields[system], 10, 64)
-		used = u + s
-	}
+	text, _ := os.ReadFile("/proc/self/stat")
+	used = procstat.Parse(string(text)).CPU.Milliseconds() / 10
 	return min(used, total), total
 }

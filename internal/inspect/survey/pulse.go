@@ -1,14 +1,13 @@
 package survey
 
 import (
-	"strconv"
-	"strings"
 	"time"
 
 	"ergo.services/ergo/gen"
 
 	"gonode/etf"
 	"gonode/internal/inspect/health"
+	"gonode/internal/util/procstat"
 )
 
 const pulseTime = 3 * time.Second // timeout for a pulse
@@ -104,7 +103,7 @@ func read(results []etf.Raw, begin, end time.Time) pulseResult {
 		r.DirtyTasks = r.tasks[len(r.tasks)-2]
 		r.FileTasks = health.Usage{Used: r.tasks[len(r.tasks)-1], Limit: r.fileSchedulers}
 	}
-	r.CPU = cpuTime(string(r.stat))
+	r.CPU = procstat.Parse(string(r.stat)).CPU
 	r.Memory = r.memory.Total
 	r.Tables = r.memory.ETS
 	r.Binaries = r.memory.Binary
@@ -121,15 +120,4 @@ func clockAhead(clock int64, begin, end time.Time) time.Duration {
 		return 0
 	}
 	return ahead
-}
-
-// cpuTime extracts the CPU time from /proc/PID/stat, where it is given in hundredths of a second.
-func cpuTime(stat string) time.Duration {
-	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
-	if len(fields) < 13 {
-		return 0
-	}
-	user, _ := strconv.ParseInt(fields[11], 10, 64)
-	system, _ := strconv.ParseInt(fields[12], 10, 64)
-	return time.Duration(user+system) * 10 * time.Millisecond
 }

@@ -3,8 +3,6 @@
 package program
 
 import (
-	"bytes"
-	"fmt"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -13,6 +11,7 @@ import (
 	"sync"
 	"syscall"
 
+	"gonode/internal/util/procstat"
 	"gonode/internal/util/syserr"
 )
 
@@ -53,28 +52,16 @@ func startReaper() {
 // because other code waits for them. Such a child is either in our process group, or leads its own group in our session.
 func reapOrphans(ended <-chan os.Signal) {
 	for range ended {
-		own := stat("self")
+		own := procstat.Read(os.Getpid())
 		paths, _ := filepath.Glob("/proc/[0-9]*") // the pattern is valid
 		for _, path := range paths {
-			name := filepath.Base(path)
-			s := stat(name)
-			leadsGroupInSession := s.group == name && s.session == own.session
-			isChild := s.group == own.group || leadsGroupInSession
-			if s.state == "Z" && s.parent == strconv.Itoa(os.Getpid()) && !isChild {
-				pid, _ := strconv.Atoi(name) // only digits
+			pid, _ := strconv.Atoi(filepath.Base(path)) // only digits
+			s := procstat.Read(pid)
+			leadsGroupInSession := s.Group == pid && s.Session == own.Session
+			isChild := s.Group == own.Group || leadsGroupInSession
+			if s.State == "Z" && s.Parent == os.Getpid() && !isChild {
 				_, _ = syscall.Wait4(pid, nil, syscall.WNOHANG, nil)
 			}
 		}
 	}
-}
-
-// status contains fields of /proc/PID/stat.
-type status struct{ state, parent, group, session string }
-
-// stat returns the status of a process, or the zero value if it is gone.
-func stat(pid string) (s status) {
-	text, _ := os.ReadFile("/proc/" + pid + "/stat")
-	// Parse the fields after the command name, which may contain any character.
-	_, _ = fmt.Sscan(string(text[bytes.LastIndexByte(text, ')')+1:]), &s.state, &s.parent, &s.group, &s.session)
-	return s
 }
