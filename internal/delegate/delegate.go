@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"gonode/internal/util/pace"
 	"gonode/node"
 )
 
@@ -69,8 +70,9 @@ func (s Search[T]) among(ctx context.Context, hidden bool) (found bool, err erro
 		pending:   make(map[uint64]bool),
 		responses: make(chan response[T]),
 	}
-	turn := shortened(ctx, headStart)
-	skipAt := time.Now().Add(shortened(ctx, patience))
+	// With a short deadline, most of the time must remain for the node that responds.
+	turn := pace.Limit(ctx, headStart, 4)
+	skipAt := time.Now().Add(pace.Limit(ctx, patience, 4))
 	for {
 		next := slices.DeleteFunc(s.Nodes(), func(p node.Peer) bool { return p.Hidden != hidden || q.started[p.ConnectionID] })
 		if len(next) == 0 && len(q.pending) == 0 {
@@ -98,14 +100,6 @@ func (s Search[T]) among(ctx context.Context, hidden bool) (found bool, err erro
 			}
 		}
 	}
-}
-
-// shortened returns d, or less if that would leave too little time before the deadline of ctx.
-func shortened(ctx context.Context, d time.Duration) time.Duration {
-	if deadline, ok := ctx.Deadline(); ok {
-		return min(d, time.Until(deadline)/4)
-	}
-	return d
 }
 
 func byPreference(a, b node.Peer) int {

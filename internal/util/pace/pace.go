@@ -32,6 +32,14 @@ func Jitter(d time.Duration) time.Duration {
 	return time.Duration((0.8 + 0.4*rand.Float64()) * float64(d))
 }
 
+// Limit returns d, or 1/divisor of the time until the deadline of ctx if that is shorter.
+func Limit(ctx context.Context, d time.Duration, divisor int) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return min(d, time.Until(deadline)/time.Duration(divisor))
+	}
+	return d
+}
+
 // Each calls do(i) for each i from 0 to n-1, with at most limit concurrent calls, and waits for all of them.
 func Each(n, limit int, do func(int)) {
 	var running sync.WaitGroup

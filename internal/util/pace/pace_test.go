@@ -34,6 +34,16 @@ func TestJitter(t *testing.T) {
 	require.Zero(t, Jitter(0))
 }
 
+func TestLimitLeavesTimeBeforeTheDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		require.Equal(t, time.Hour, Limit(t.Context(), time.Hour, 4))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		require.Equal(t, 15*time.Second, Limit(ctx, time.Hour, 4))
+		require.Equal(t, time.Second, Limit(ctx, time.Second, 4))
+	})
+}
+
 // TestEach shows that all calls are made, with the maximum allowed concurrency.
 func TestEach(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -42,11 +42,7 @@ type linger struct {
 //
 // Linger returns immediately if no peer was using a process. It takes at most half of the time that ctx has left.
 func (d *Drainer) Linger(ctx context.Context) {
-	limit := lingerLimit
-	if deadline, ok := ctx.Deadline(); ok {
-		limit = min(limit, time.Until(deadline)/2)
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, pace.Limit(ctx, lingerLimit, 2))
 	defer cancel()
 
 	// After the first round trip, the peers know that the processes have exited.
