@@ -79,10 +79,7 @@ func (d *Doctor) isSelfRemote() bool {
 	if err != nil {
 		return false
 	}
-	if ip := net.ParseIP(host); ip != nil {
-		return !ip.IsLoopback()
-	}
-	return host != "localhost"
+	return !hostname.IsLoopback(host)
 }
 
 func notLoopback(address string) bool {
