@@ -56,6 +56,7 @@ func NewCluster(t testing.TB, change ...func(*node.Config)) *Cluster {
 }
 
 // Form is a change function for [NewCluster] and [Cluster.StartGo] that makes the Go node form the cluster, as the flag --form does.
+// Unlike that flag, it leaves the Go node visible.
 func Form(cfg *node.Config) {
 	for i := range cfg.Topologies {
 		cfg.Topologies[i].Form = true
