@@ -11,6 +11,7 @@ const (
 	atomSubscribe   etf.Atom = "subscribe"
 	atomUnsubscribe etf.Atom = "unsubscribe"
 	atomMembers     etf.Atom = "members"
+	atomForms       etf.Atom = "forms_cluster"
 	atomOK          etf.Atom = "ok"
 	atomError       etf.Atom = "error"
 	atomBadArg      etf.Atom = "badarg"

@@ -127,6 +127,8 @@ func (s *server) HandleCall(from etf.PID, ref etf.Ref, message any) (any, error)
 		message = etf.Tuple{message, from}
 	case atomMembers:
 		message = etf.Tuple{message, etf.List{}}
+	case atomForms:
+		return s.hub.Forms != nil && s.hub.Forms(string(from.Node)), nil
 	}
 	r, err := parseRequest(message)
 	if err != nil {

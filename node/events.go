@@ -14,6 +14,7 @@ import (
 // name in Config.EventNames.
 func (n *Node) startEventServer() error {
 	n.hub.PeerLacks = n.PeerLacks
+	n.hub.Forms = func(node string) bool { return n.engine.MayJoin(node) } // the engine doesn't exist yet
 	for i, name := range n.cfg.EventNames {
 		server := etf.Atom(n.cfg.EventNames[0])
 		factory := events.NewServer(&n.hub)

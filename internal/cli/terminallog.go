@@ -21,7 +21,7 @@ func TerminalTime(p output.Printer, t time.Time) string {
 
 // routineDetails lists, for each message, the attributes that a terminal shows only at the debug level.
 var routineDetails = map[string][]string{
-	"node started": {"creation", "program", "version"},
+	"node started": {"creation", "visible", "program", "version"},
 	"node up":      {"inbound", "address"},
 	"started epmd": {"command"},
 }

@@ -1,31 +1,33 @@
 %% Reports this node's connections and settings. It returns immediately if the connections have
 %% changed since the last response. Otherwise, it waits until a node connects or disconnects, global
-%% stops ignoring one, or the Go node goes down. Hidden connections don't count.
+%% stops ignoring one, or the Go node goes down. Hidden connections count only if they lead to members.
 %%
 %% Input:   Self - the Go node
 %% Input:   Version - the version in the last response, or 0
 %% Input:   Limit - the longest wait, in milliseconds
 %% Uses:    kernel.erl - ConnectAll, Strict, TickTime
 %% Uses:    await.erl - Await
+%% Uses:    greeted.erl - Greeted
+%% Uses:    members.erl - GoMembers
 %% Uses:    identity.erl - IdentityOf
 %% Result:  A form.View.
-%% Cost:    One waiting process, and four calls to global. While that ignores a node, up to 28 more.
+%% Cost:    One waiting process, and four calls to global. While that ignores a node, or after a
+%%          hidden node has connected, up to 28 more.
 
-%% Returns the visible nodes, those among them that global ignores, and the Go nodes among those,
-%% which synchronize without becoming known. get_known also omits an Erlang node until the two have
-%% synchronized, which can take seconds. But as soon as that node's own global has responded, there
-%% is an entry in the dictionary.
+%% Returns the visible nodes, those among them that global ignores, and the Go members. A visible Go
+%% node synchronizes without becoming known. get_known also omits an Erlang node until the two have
+%% synchronized, which can take seconds, but that node's greeting comes at once.
 Connections = fun() ->
     Nodes = lists:sort(nodes()),
+    Marked = lists:sort(GoMembers() -- [Self]),
     try
-        {dictionary, Dictionary} = process_info(whereis(global_name_server), dictionary),
-        Responding = [Node || {{sync_tag_his, Node}, _} <- Dictionary],
+        Responding = Greeted(),
         Synced = gen_server:call(global_name_server, get_synced, 1000),
         Known = gen_server:call(global_name_server, get_known, 1000),
         Unknown = (Nodes -- [Self | Known]) -- Responding,
-        {Nodes, Unknown, Unknown -- (Unknown -- Synced), true}
+        {Nodes, Unknown, Marked ++ (Unknown -- (Unknown -- Synced)), true}
     catch
-        _:_ -> {Nodes, [], [], false}
+        _:_ -> {Nodes, [], Marked, false}
     end
 end,
 
@@ -33,21 +35,30 @@ VersionOf = fun(State) -> erlang:phash2(State, 1 bsl 32) + 1 end,
 
 ReceiveEvent = fun(Expired) ->
     receive
-        {Tag, _} when Tag =:= nodeup; Tag =:= nodedown -> changed;
+        {_Tag, _Node, [{node_type, hidden}]} -> hidden;
+        {_Tag, _Node, [{node_type, visible}]} -> changed;
+        {nodedown, Self} -> changed;
         Expired -> Expired
     end
 end,
 
-%% No message announces that an ignored node has responded, or that global is no longer too busy to
-%% tell. So it then checks again at doubling intervals.
-AwaitChange = fun AwaitChange(Waited) ->
+%% No message announces that an ignored node has responded, that a hidden one has set its mark, or
+%% that global is no longer too busy to tell.
+IsSettled = fun({_, Ignored, GoNodes, HasResponded}) ->
+    HasResponded andalso (Ignored ++ nodes(hidden)) -- [Self | GoNodes] =:= []
+end,
+
+%% Until the state has settled, it checks again at doubling intervals.
+AwaitChange = fun AwaitChange(Deadline, Pause) ->
     State = Connections(),
-    Wait = case State of
-        {_, Same, Same, true} -> Limit - Waited;
-        _ -> min(Limit - Waited, Waited + 50)
+    Rest = Deadline - erlang:monotonic_time(millisecond),
+    Wait = case IsSettled(State) of
+        true -> Rest;
+        false -> min(Rest, Pause)
     end,
     case VersionOf(State) =:= Version andalso Wait > 0 andalso Await(Wait, ReceiveEvent) of
-        timeout -> AwaitChange(Waited + Wait);
+        timeout -> AwaitChange(Deadline, 2 * Pause);
+        {ok, hidden} -> AwaitChange(Deadline, 50);
         _ -> ok
     end
 end,
@@ -55,9 +66,9 @@ end,
 %% monitor_node/2 would dial a disconnected node.
 case Version =/= 0 andalso lists:member(Self, nodes(connected)) of
     true ->
-        net_kernel:monitor_nodes(true),
+        net_kernel:monitor_nodes(true, [{node_type, all}]),
         erlang:monitor_node(Self, true),
-        AwaitChange(0),
+        AwaitChange(erlang:monotonic_time(millisecond) + Limit, 50),
         %% In a large cluster, more changes are likely to follow, so wait briefly to batch them.
         timer:sleep(3 * length(nodes()));
     false ->

@@ -11,7 +11,6 @@ import (
 type group struct {
 	members         bitset.Set
 	all             bitset.Set // the members and their peers; Erlang's global would connect a joining node to all of these
-	goNodes         bitset.Set // the visible Go nodes that the members are connected to
 	mesh            bitset.Set // the nodes that every member should be connected to; see meshOf
 	size            int        // number of members
 	first           *node
@@ -91,7 +90,6 @@ func (rules *Rules) complete(g *group, members, outsideMesh bitset.Set) {
 		g.size++
 		ignored := n.ignores.Without(members)
 		g.all = g.all.Or(n.sees.Without(ignored))
-		g.goNodes = g.goNodes.Or(n.goNodes)
 		g.strict = g.strict || n.view.Strict
 		g.noAutoConnect = g.noAutoConnect || n.view.NoAutoConnect
 		if g.first == nil || n.Name < g.first.Name {

@@ -1,6 +1,11 @@
 package form
 
-import "gonode/internal/util/bitset"
+import (
+	"maps"
+	"slices"
+
+	"gonode/internal/util/bitset"
+)
 
 // This file handles unlisted nodes, such as remote shells. A join has to connect such a node to the other group too, or global
 // disconnects it. But often nobody can dial it.
@@ -48,26 +53,45 @@ func (rules *Rules) relaysFor(members bitset.Set, to ...*node) map[string]string
 	return relays
 }
 
-// dialGoNodes connects the members of groups that are being joined to each other's visible Go nodes. global leaves it to such a
+// dialGoNodes connects the members of groups that are being joined to each other's Go nodes. global leaves it to such a
 // node to find new members, which takes up to its mesh_interval. A failure does no harm, so the join doesn't wait.
 func (rules *Rules) dialGoNodes(groups []*group, orders *Orders) {
 	for _, g := range groups {
-		var goNodes bitset.Set
-		for _, other := range groups {
-			if other != g {
-				goNodes = goNodes.Or(other.goNodes)
-			}
-		}
+		goNodes := rules.goNodesOutside(g, groups)
 		for id := range g.members.All() {
-			rules.dialMissing(rules.ids[id], goNodes, orders)
+			for _, name := range goNodes {
+				if from := rules.ids[id]; rules.mayDial(from, name) {
+					rules.ask(orders, &Dial{From: from.Name, To: name})
+				}
+			}
 		}
 	}
 }
 
-func (rules *Rules) dialMissing(from *node, goNodes bitset.Set, orders *Orders) {
-	for id := range goNodes.Without(from.sees).All() {
-		if to := rules.ids[id]; !to.Excluded && !to.hasView { // a node with a view is an Erlang node that is still synchronizing
-			rules.ask(orders, &Dial{From: from.Name, To: to.Name})
+// goNodesOutside returns the names of the Go nodes that the members of the groups other than g are connected to, sorted.
+func (rules *Rules) goNodesOutside(g *group, groups []*group) []string {
+	names := make(map[string]bool)
+	for _, other := range groups {
+		if other == g {
+			continue
+		}
+		for id := range other.members.All() {
+			for _, name := range rules.ids[id].view.GoNodes {
+				names[name] = true
+			}
 		}
 	}
+	return slices.Sorted(maps.Keys(names))
+}
+
+// mayDial reports whether from should dial a Go node. The rules know that node only if it is visible or listed.
+func (rules *Rules) mayDial(from *node, goNode string) bool {
+	if slices.Contains(from.view.GoNodes, goNode) {
+		return false
+	}
+	to := rules.nodes[goNode]
+	if to == nil {
+		return true
+	}
+	return !to.Excluded && !to.hasView && !from.sees.Has(to.id) // a node with a view is an Erlang node that is still synchronizing
 }

@@ -193,6 +193,11 @@ func cast(elems ...any) Message {
 // the connection is up and after every init_connect. Sending it more often is harmless.
 func InSync(self gen.Atom) Message { return cast(gen.Atom("in_sync"), self, true) }
 
+// GetKnown returns a request to which global_name_server replies with {tag, Nodes}.
+func GetKnown(self gen.PID, tag gen.Atom) Message {
+	return Message{term: etf.Tuple{gen.Atom("$gen_call"), etf.Tuple{self, tag}, gen.Atom("get_known")}}
+}
+
 // The following functions return the messages that pg scopes exchange in OTP 23 to 28. Later releases also understand
 // them. Package pg sends them in the order that a scope expects.
 

@@ -21,6 +21,7 @@ import (
 	"gonode/internal/cluster/mesh"
 	"gonode/internal/otp/protected"
 	"gonode/internal/util/memory"
+	"gonode/node/internal/peers"
 	"gonode/node/internal/process"
 )
 
@@ -38,6 +39,9 @@ type Config struct {
 
 	// Mesh receives the node lists that peers send to global_name_server.
 	Mesh *mesh.Mesh
+
+	// Greeted is called once for each connection to an Erlang node, in its receive loop; see [Kernel.Greetings].
+	Greeted func(*peers.Conn)
 }
 
 // Kernel implements [process.System]. Its methods are safe for concurrent use.
@@ -54,7 +58,7 @@ func New(table *process.Table, cfg Config) *Kernel {
 	k := &Kernel{cfg: cfg, table: table}
 	k.console = &console{table: table, out: cfg.Console, logger: cfg.Logger, account: cfg.Queues.Account(maxQueueSize)}
 	k.names = map[gen.Atom]process.Target{
-		"":                         k.console,
+		"":                         nodeProcess{k.console, k},
 		loggerProxy:                k.console,
 		netKernelName:              netKernel{},
 		rexName:                    rex{kernel: k},

@@ -314,11 +314,15 @@ func (h *blockedProcesses) Signal(c *peers.Conn, sig *dist.Signal) error {
 	return h.Processes.Signal(c, sig)
 }
 
-func TestGreetingIsSentFirstToVisiblePeers(t *testing.T) {
+func TestGreetingsAreSentFirst(t *testing.T) {
 	onNetwork(t, func(t *testing.T, w *network) {
 		a := w.start("a@h", func(cfg *peers.Config) {
-			cfg.Greeting = &dist.Signal{
-				Kind: dist.KindSend, From: gen.PID{Node: "a@h", ID: 1, Creation: 1}, Target: dist.ToName, ToName: "x", Message: gen.Atom("hello"),
+			cfg.Greetings = func(c *peers.Conn) []*dist.Signal {
+				if c.Hidden() {
+					return nil
+				}
+				from := gen.PID{Node: "a@h", ID: 1, Creation: 1}
+				return []*dist.Signal{{Kind: dist.KindSend, From: from, Target: dist.ToName, ToName: "x", Message: gen.Atom("hello")}}
 			}
 		})
 		b := w.start("b@h")

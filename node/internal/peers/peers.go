@@ -31,7 +31,7 @@ import (
 	"gonode/internal/util/syserr"
 )
 
-// Config configures Peers. All fields but TLS, Greeting and SendsMuch are required.
+// Config configures Peers. All fields but TLS, Greetings and SendsMuch are required.
 type Config struct {
 	Self          dist.Hello    // describes this node in handshakes
 	Cookie        string        // the secret shared with all peers
@@ -51,8 +51,8 @@ type Config struct {
 	ChangeLevel slog.Leveler // the level for logging that a peer is up or down; nil means slog.LevelInfo
 	Processes   Processes
 
-	// Greeting is sent to every visible peer before any other signal.
-	Greeting *dist.Signal
+	// Greetings returns the signals that a peer receives before any other.
+	Greetings func(*Conn) []*dist.Signal
 
 	// SendsMuch is called once, in a new goroutine, for a connection on which this node sends much data. It must return
 	// when the connection ends.
@@ -256,11 +256,12 @@ func (ps *Peers) tryAdd(nc net.Conn, wire *dist.Conn, inbound bool) (old *Conn, 
 
 // run serves a connection until it ends.
 func (ps *Peers) run(c *Conn, wire *dist.Conn) {
-	published := wire.Flags().Has(dist.FlagPublished) // both nodes are visible
 	ps.failures.forget(c.Name)
 	ps.logChange(c, "node up", "hidden", c.Hidden(), "inbound", c.Inbound, "address", wire.RemoteAddr().String())
-	if published && ps.cfg.Greeting != nil {
-		_ = wire.Post(ps.cfg.Greeting) // if the connection has failed, Serve returns the error below
+	if ps.cfg.Greetings != nil {
+		for _, sig := range ps.cfg.Greetings(c) {
+			_ = wire.Post(sig) // if the connection has failed, Serve returns the error below
+		}
 	}
 	c.open()
 	ps.cfg.Processes.Up(c)

@@ -1,0 +1,42 @@
+// Package mark tells the Go members of a cluster from its other hidden nodes.
+//
+// The members are the visible nodes, and the Go nodes that are hidden only from Erlang. A Go node learns that about its own peers from
+// the handshake; see [gonode/dist.Flags.IsMember]. An Erlang node doesn't keep those flags, so such a Go node leaves a mark on each of
+// its Erlang peers: a waiting process with the name gonode_member:NODE.
+//
+// [Members] reads the marks in Go. Programs use members.erl of package evaluate, and the Erlang library has gonode_events_peers.
+package mark
+
+import (
+	"context"
+	"embed"
+	"slices"
+
+	"gonode/etf"
+	"gonode/internal/otp/evaluate"
+)
+
+const prefix = "gonode_member:"
+
+//go:embed mark.erl syntax
+var programs embed.FS
+
+// Set marks the Go node self as a member on the Erlang node that call reaches. The mark lasts as long as their connection.
+func Set(ctx context.Context, call evaluate.Call, self string) error {
+	inputs := map[string]any{"Self": etf.Atom(self), "Name": etf.Atom(prefix + self)}
+	return evaluate.Program{Files: programs, Name: "mark.erl"}.Run(ctx, call, inputs, nil)
+}
+
+// Members divides an Erlang node's peers into the members and the others. Its arguments are that node's results of nodes(visible),
+// nodes(hidden) and registered().
+func Members(visible, hidden, registered []string) (members, others []string) {
+	members = slices.Clone(visible)
+	for _, name := range hidden {
+		if slices.Contains(registered, prefix+name) {
+			members = append(members, name)
+		} else {
+			others = append(others, name)
+		}
+	}
+	return members, others
+}
