@@ -29,6 +29,11 @@ func (o Origin) String() string {
 	return fmt.Sprintf("%s:%d:%d", o.File, o.Line, o.Column)
 }
 
+// isBeside reports whether neither origin overrides the other: they are in the same file, or both are flags or variables.
+func (o Origin) isBeside(other Origin) bool {
+	return o.File == other.File && strings.HasPrefix(o.Name, "--") == strings.HasPrefix(other.Name, "--")
+}
+
 // precedes reports whether o is on an earlier line of the same file as other.
 func (o Origin) precedes(other Origin) bool { return o.File == other.File && o.Line < other.Line }
 

@@ -20,6 +20,7 @@ func TestFormAndFormExcludeKeysAreApplied(t *testing.T) {
 		{"topologies: {a: {strategy: gossip}}", false},
 		{"topologies: {a: {strategy: gossip, form: true}}", true},
 		{"{hidden: false, topologies: {a: {strategy: gossip, form: true}}}", false},
+		{"{visible: true, topologies: {a: {strategy: gossip, form: true}}}", false},
 		{"{hidden: true, topologies: {a: {strategy: gossip, form: true}}}", true},
 	} {
 		cfg, err := parse(c.text)
