@@ -63,6 +63,7 @@ func (s *stage) startGo(ctx context.Context) (err error) {
 	s.node, err = node.Start(ctx, node.Config{
 		Name:     goName,
 		Cookie:   cookie,
+		Visible:  true,
 		EPMD:     epmd.External,
 		EPMDPort: s.epmd.Port,
 		Logger:   slog.New(slog.DiscardHandler), // the demo prints its own commentary instead

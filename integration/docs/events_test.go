@@ -55,7 +55,7 @@ func TestWatchReadyExampleReportsRunningApplications(t *testing.T) {
 	})
 }
 
-// The hooks and subscribers of a visible Go node see one event for a node that another Go node joins to the cluster.
+// The hooks and subscribers of a Go node see one event for a node that another Go node joins to the cluster.
 func TestJoinRunsHookOnce(t *testing.T) {
 	needs.Docs(t)
 	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
@@ -64,7 +64,7 @@ func TestJoinRunsHookOnce(t *testing.T) {
 			`--hook 'echo "$GONODE_EVENT $GONODE_EVENT_NODE $GONODE_EVENT_HIDDEN" >> ` + log + `'`)
 		a := c.Beam("a")
 		a.Eval(t, "gonode_test:recorder(visible)")
-		harness.EvalWithin(t, a, "['hooks@127.0.0.1']", "nodes()")
+		harness.EvalWithin(t, a, "true", "is_pid(whereis('gonode_member:hooks@127.0.0.1'))")
 		harness.EvalWithin(t, a, "ok", `catch gen_server:call({cluster_events, 'hooks@127.0.0.1'},
 			{subscribe, whereis(visible), [{node_type, visible}]})`)
 

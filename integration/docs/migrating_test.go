@@ -51,7 +51,7 @@ func TestMigrationGuide(t *testing.T) {
 
 			c.Shell("cd " + dir + " && exec " + replace)
 			harness.EvalWithin(t, web, "['shop@127.0.0.1']", "nodes()")
-			const child = `{Gonode.Events, basename: "go", connected: true}`
+			const child = `{Gonode.Events, basename: "go"}`
 			require.Contains(t, guide, child)
 			startGonodeEvents(&shop, "children = ["+child+"]")
 			follow(&shop, manual.Blocks(guide, "elixir")[0])

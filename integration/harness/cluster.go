@@ -30,6 +30,8 @@ type Cluster struct {
 	EPMD      *beam.EPMD
 	Sockets   string     // a directory for Unix sockets, and the XDG_RUNTIME_DIR of programs
 	Inspector *node.Node // a node that queries the others, if the test has started one
+
+	Visible bool // the default for node.Config.Visible
 }
 
 // NewCluster starts the epmd of an Erlang release, and stops it at the end of the test.
@@ -65,6 +67,7 @@ func (c *Cluster) TryGoNode(name string, change ...func(*node.Config)) (*node.No
 	cfg := node.Config{
 		Name:     name + "@127.0.0.1",
 		Cookie:   Cookie,
+		Visible:  c.Visible,
 		EPMD:     epmd.External,
 		EPMDPort: c.EPMD.Port,
 		Logger:   slog.New(slog.NewTextHandler(c.T.Output(), &slog.HandlerOptions{Level: slog.LevelDebug})),
@@ -72,11 +75,15 @@ func (c *Cluster) TryGoNode(name string, change ...func(*node.Config)) (*node.No
 	for _, f := range change {
 		f(&cfg)
 	}
+	cfg.Visible = cfg.Visible && !cfg.Hidden
 	return node.Start(c.T.Context(), cfg)
 }
 
 // Quietly is a GoNode option that discards the node's log.
 func Quietly(cfg *node.Config) { cfg.Logger = slog.New(slog.DiscardHandler) }
+
+// Visibly is a GoNode option that puts the node in Erlang's nodes().
+func Visibly(cfg *node.Config) { cfg.Visible = true }
 
 // Shutdown shuts a Go node down, and fails the test on error.
 func Shutdown(t *testing.T, n *node.Node) {

@@ -13,6 +13,22 @@ func EachRelease(t *testing.T, scenario func(t *testing.T, c *Cluster)) {
 	eachOf(t, needs.Erlang(t), scenario)
 }
 
+// BothWays is like EachRelease, but also runs the scenario with Go nodes that are visible to Erlang; see [Cluster.Visible].
+func BothWays(t *testing.T, scenario func(t *testing.T, c *Cluster)) {
+	t.Helper()
+	EachRelease(t, func(t *testing.T, c *Cluster) {
+		t.Run("default", func(t *testing.T) {
+			c.T = t
+			scenario(t, c)
+		})
+		t.Run("visible", func(t *testing.T) {
+			visible := NewCluster(t, c.Release)
+			visible.Visible = true
+			scenario(t, visible)
+		})
+	})
+}
+
 // NewestRelease runs a scenario against only the newest Erlang release, or against every release if GONODE_TEST is all. Use
 // it for scenarios that are unlikely to depend on the release.
 func NewestRelease(t *testing.T, scenario func(t *testing.T, c *Cluster)) {

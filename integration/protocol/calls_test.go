@@ -16,7 +16,7 @@ import (
 // The call functions of gen_server and gen_statem must get replies from an actor, from an actor that delegates the reply
 // to another actor, and from a mailbox.
 func TestGoProcessesAnswerErlangCalls(t *testing.T) {
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.BothWays(t, func(t *testing.T, c *harness.Cluster) {
 		b, g := c.Beam("b"), c.GoNode("go")
 		harness.Spawn(t, g, "actor", &harness.Actor{OnCall: func(*harness.Actor, gen.PID, gen.Ref, any) (any, error) { return gen.Atom("answer"), nil }})
 		spawnDelegator(t, g, "delegator")
@@ -110,7 +110,7 @@ func TestReplyAfterTimeoutFailsAndIsNotDelivered(t *testing.T) {
 // TestGoCallsErlangProcesses shows that Go code and Go actors can call Erlang processes, and that a call fails at once
 // if it can't be answered.
 func TestGoCallsErlangProcesses(t *testing.T) {
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.BothWays(t, func(t *testing.T, c *harness.Cluster) {
 		b, g := c.Beam("b"), c.GoNode("go")
 		m, err := g.Mailbox("")
 		require.NoError(t, err)

@@ -16,7 +16,7 @@ import (
 // The name must work even if the Go node is hidden. It stays registered until the process exits, no matter which Erlang
 // node leaves.
 func TestErlangFindsGoProcessByGlobalName(t *testing.T) {
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.BothWays(t, func(t *testing.T, c *harness.Cluster) {
 		t.Run("visible", func(t *testing.T) { testGlobalNames(t, harness.NewCluster(t, c.Release), false) })
 		t.Run("hidden", func(t *testing.T) {
 			needs.Long(t)
@@ -95,7 +95,7 @@ func testGlobalNames(t *testing.T, c *harness.Cluster, hidden bool) {
 
 // The test connects two Erlang nodes that have registered the same name for different processes.
 func TestGlobalNameConflictKillsOneProcess(t *testing.T) {
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.BothWays(t, func(t *testing.T, c *harness.Cluster) {
 		a := c.Beam("a")
 		b := c.Beam("b")
 		g := c.GoNode("go", harness.Quietly)

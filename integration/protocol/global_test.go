@@ -13,7 +13,7 @@ import (
 // Global names, locks and process groups must keep working between Erlang nodes while a Go node that doesn't use them is
 // connected.
 func TestConnectedGoNodeDoesNotDisturbGlobalOrPG(t *testing.T) {
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.BothWays(t, func(t *testing.T, c *harness.Cluster) {
 		a := c.Beam("a")
 		b := c.Beam("b")
 		g := c.GoNode("go")
@@ -40,7 +40,7 @@ func TestConnectedGoNodeDoesNotDisturbGlobalOrPG(t *testing.T) {
 // A Go node that hangs, is killed or is partitioned must disturb global names and locks no more than an Erlang node
 // would. While it hangs, it only delays the processes that request a lock from it.
 func TestGlobalSurvivesGoNodeFailures(t *testing.T) {
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.BothWays(t, func(t *testing.T, c *harness.Cluster) {
 		a, b := c.Beam("a"), c.Beam("b")
 		process, kill := startGoProcess(c, "go")
 		for _, node := range []string{"b@127.0.0.1", "go@127.0.0.1"} {

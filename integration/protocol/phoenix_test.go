@@ -53,7 +53,7 @@ func requireStream(t *testing.T, sub *phoenix.Subscription, senders, count int) 
 // Each subscriber must receive every message once and in order, with all Phoenix.PubSub versions and pool sizes, and even
 // if the Go node is hidden.
 func TestPubSubDeliversBetweenGoAndErlang(t *testing.T) {
-	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.BothWays(t, func(t *testing.T, c *harness.Cluster) {
 		for i, test := range []struct {
 			version  string
 			poolSize int

@@ -30,6 +30,8 @@ handle_cast(_Request, State) ->
     {noreply, State}.
 
 -spec handle_info(tuple(), State) -> {noreply, State}.
+handle_info({nodeup, Node}, State) when Node =:= node() ->
+    {noreply, State};
 handle_info({nodeup, Node}, {Calls, Others} = State) ->
     Owner = self(),
     HasJoined = lists:member(Node, nodes()),

@@ -1,0 +1,137 @@
+package cluster
+
+import (
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"gonode/dist"
+	"gonode/etf"
+	"gonode/integration/beam"
+	"gonode/integration/harness"
+	"gonode/node"
+)
+
+// marks is an expression for the names of the marks that Go members have left on a node.
+const marks = `lists:sort([Name || Name <- registered(), lists:prefix("gonode_member:", atom_to_list(Name))])`
+
+func TestOnlyVisibleGoNodeIsInNodesAndOnlyHiddenOneIsNoMember(t *testing.T) {
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		seed, member := c.Beam("seed"), c.Beam("member")
+		joinThrough(t, seed, member)
+		harness.Eval(t, seed, "true", "register('plain@127.0.0.1', spawn(timer, sleep, [infinity]))")
+
+		// These don't look for members, so the others have to find them.
+		plain := c.GoNode("plain", seededWith(seed, -1))
+		c.GoNode("visible", seededWith(seed, -1), harness.Visibly)
+		c.GoNode("hidden", seededWith(seed, -1), func(cfg *node.Config) { cfg.Hidden = true })
+		harness.EvalWithin(t, seed, "['member@127.0.0.1','visible@127.0.0.1']", "lists:sort(nodes())")
+		harness.EvalWithin(t, seed, "['hidden@127.0.0.1','plain@127.0.0.1']", "lists:sort(nodes(hidden))")
+		harness.EvalWithin(t, seed, "['gonode_member:plain@127.0.0.1']", marks)
+		harness.Eval(t, seed, "{timer,sleep,1}", "element(2, process_info(whereis('plain@127.0.0.1'), current_function))")
+
+		members := c.Gonode("members -o json seed@127.0.0.1")
+		members.Exits(0)
+		for name, kind := range map[string]string{"plain": "visible", "visible": "visible", "hidden": "hidden"} {
+			require.Regexp(t, `"`+name+`@127.0.0.1"[^}]*"kind": ?"`+kind, members.Stdout.String())
+		}
+
+		// The interval is too long for a turn, so the seed's reports must have the Go node that arrives later.
+		g := c.GoNode("go", seededWith(seed, time.Hour))
+		awaitWatchers(t, seed, 1)
+		c.GoNode("late", seededWith(seed, -1))
+		harness.Eventually(t, "it has found all members", func() bool {
+			return strings.ReplaceAll(harness.NodeNames(g), "@127.0.0.1", "") == "late member plain seed visible"
+		})
+		for _, peer := range g.Nodes() {
+			require.False(t, peer.Hidden, peer.Name)
+		}
+
+		harness.Shutdown(t, plain)
+		harness.EvalWithin(t, seed, "['gonode_member:go@127.0.0.1','gonode_member:late@127.0.0.1']", marks)
+		harness.RequireQuiet(t, seed)
+	})
+}
+
+func TestMarkFollowsEachNewConnection(t *testing.T) {
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		b, g := c.Beam("b"), c.GoNode("go", harness.Quietly)
+		for range 20 {
+			harness.Connect(t, g, b)
+			g.Disconnect(b.Name())
+		}
+		harness.Connect(t, g, b)
+		harness.EvalWithin(t, b, "['gonode_member:go@127.0.0.1']", marks)
+		harness.Shutdown(t, g)
+		harness.EvalWithin(t, b, "[]", "[P || P <- processes(), {_, Leader} <- [process_info(P, group_leader)], node(Leader) =/= node()]")
+	})
+}
+
+// The node has room for the process that evaluates the program, but not for the mark.
+func TestPeerAtItsProcessLimitIsMarkedOnceItHasRoom(t *testing.T) {
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
+		b := c.Beam("b", func(o *beam.Options) { o.Args = append(o.Args, "+P", "1024") })
+		var log harness.SyncBuffer
+		g := c.GoNode("go", func(cfg *node.Config) {
+			cfg.MeshInterval = -1
+			cfg.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+		})
+		harness.Eval(t, b, "ok", "sys:suspend(global_name_server)") // so that the mark has to wait
+		require.NoError(t, g.Connect(harness.Context(t), b.Name()))
+		harness.Eval(t, b, "true", `Caller = self(), register(filler, spawn(fun() ->
+			monitor(process, Caller),
+			receive {'DOWN', _, _, _, _} -> ok end,
+			Fillers = [catch spawn(timer, sleep, [infinity]) || _ <- lists:seq(erlang:system_info(process_count), erlang:system_info(process_limit))],
+			exit(hd(Fillers), kill),
+			sys:resume(global_name_server),
+			receive stop -> [exit(Pid, kill) || Pid <- Fillers, is_pid(Pid)] end
+		end))`)
+		harness.Eventually(t, "the mark has failed", func() bool { return strings.Contains(log.String(), "can't mark this node") })
+		require.NoError(t, g.Send(harness.Context(t), etf.ProcessID{Name: "filler", Node: etf.Atom(b.Name())}, etf.Atom("stop")))
+		harness.EvalWithin(t, b, "['gonode_member:go@127.0.0.1']", marks)
+	})
+}
+
+func TestNodeThatHasOnlyVisitedIsReportedDown(t *testing.T) {
+	harness.BothWays(t, func(t *testing.T, c *harness.Cluster) {
+		seed, visitor, caller := c.Beam("seed"), c.Beam("visitor"), c.Beam("caller")
+		c.GoNode("go1", seededWith(seed, 0))
+		c.GoNode("go2", seededWith(seed, 0))
+		awaitWatchers(t, seed, 2)
+		visit := func(b *beam.Node, work string) {
+			joinThrough(t, seed, b)
+			harness.EvalWithin(t, b, "3", "length(nodes(connected))")
+			harness.Eval(t, b, "true", "%s, disconnect_node('%s')", work, seed.Name())
+		}
+		visit(caller, "gen_server:call({cluster_events, 'go1@127.0.0.1'}, members), gen_server:call({cluster_events, 'go2@127.0.0.1'}, members)")
+		visit(visitor, "ok")
+		harness.EvalWithin(t, visitor, "[]", "nodes(connected)")
+		harness.Eval(t, caller, "2", "length(nodes(connected))")
+
+		joinThrough(t, seed, visitor)
+		harness.EvalWithin(t, visitor, "3", "length(nodes(connected))")
+	})
+}
+
+// A visible Go node stands in for a node in another language, because it doesn't greet global either.
+func TestForeignNodeIsNotDialedAtOnce(t *testing.T) {
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		seed, erlang := c.Beam("seed"), c.Beam("erlang")
+		g := c.GoNode("go", seededWith(seed, time.Hour))
+		awaitWatchers(t, seed, 1)
+		foreign := c.GoNode("foreign", func(cfg *node.Config) { cfg.Flags, cfg.MeshInterval = dist.Visible, -1 })
+		began := time.Now()
+		require.NoError(t, foreign.Connect(harness.Context(t), seed.Name()))
+		joinThrough(t, seed, erlang)
+		harness.Eventually(t, "both are found", func() bool { return len(g.Nodes()) == 3 })
+		for _, peer := range g.Nodes() {
+			if peer.Name == foreign.Name() {
+				require.GreaterOrEqual(t, peer.Since.Sub(began), time.Second, fmt.Sprint(g.Nodes()))
+			}
+		}
+	})
+}
