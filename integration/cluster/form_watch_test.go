@@ -12,8 +12,12 @@ import (
 // also exit as soon as the Go node disconnects. Otherwise, its processes would accumulate on the Erlang node.
 func TestFormWatcherExitsOnTimeoutOrDisconnect(t *testing.T) {
 	needs.Long(t)
-	program := harness.ReadFile(t, "internal/otp/evaluate/kernel.erl") + harness.ReadFile(t, "internal/otp/evaluate/await.erl") +
-		harness.ReadFile(t, "internal/cluster/ask/identity.erl") + harness.ReadFile(t, "internal/cluster/ask/watch.erl")
+	var program string
+	for _, file := range []string{
+		"otp/evaluate/kernel", "otp/evaluate/await", "otp/evaluate/greeted", "otp/evaluate/members", "cluster/ask/identity", "cluster/ask/watch",
+	} {
+		program += harness.ReadFile(t, "internal/"+file+".erl")
+	}
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		a := c.Beam("a")
 		c.Beam("b")

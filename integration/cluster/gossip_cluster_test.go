@@ -117,7 +117,7 @@ func (c *gossipCluster) waitConnected() {
 		harness.Eventually(c.t, g.name+" is connected to all others", func() bool { return g.state().Connected == c.others(g.name) })
 	}
 	for _, b := range c.beams {
-		harness.EvalWithin(c.t, b, atomList(c.others(b.Name())), "lists:sort(nodes())")
+		harness.EvalWithin(c.t, b, atomList(c.others(b.Name())), "lists:sort(nodes(connected))")
 	}
 }
 

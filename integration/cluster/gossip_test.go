@@ -29,7 +29,7 @@ func TestGossipDiscoversLibclusterNodes(t *testing.T) {
 	c.hosts.unplug(3)
 	harness.Eventually(t, "the host that is cut off has lost the others", func() bool { return c.gos[3].state().Connected == "" })
 	for _, b := range c.beams {
-		harness.EvalWithin(t, b, "false", "lists:member('%s', nodes())", c.gos[3].name)
+		harness.EvalWithin(t, b, "false", "lists:member('%s', nodes(connected))", c.gos[3].name)
 	}
 	c.hosts.plug(3)
 	c.waitConnected()
@@ -49,7 +49,7 @@ func TestGossipUsesBothDefaultMulticastGroups(t *testing.T) {
 	run := c.gonode(3, "run --strategy gossip --name go@"+c.hosts.address(3))
 	for _, b := range c.beams {
 		harness.EvalWithin(t, b, "['go@"+c.hosts.address(3)+"']", "gonode_gossip:heard()")
-		harness.EvalWithin(t, b, "['go@"+c.hosts.address(3)+"']", "nodes()")
+		harness.EvalWithin(t, b, "['go@"+c.hosts.address(3)+"']", "nodes(connected)")
 	}
 	run.Stop(syscall.SIGTERM)
 }

@@ -43,7 +43,7 @@ screw: refused with not_found
 : the process ended: \{function_clause,.*
 nut: there is no such process
 $`, client.Stdout.String())
-		harness.EvalWithin(t, shop, "[]", "nodes()")
+		harness.EvalWithin(t, shop, "[]", "nodes(connected)")
 	})
 }
 
@@ -91,7 +91,7 @@ func TestStrategyExampleJoinsRegisteredNodes(t *testing.T) {
 		register("gone@127.0.0.1")
 		register("shop@127.0.0.1")
 		program := c.Example("cd " + dir + " && exec strategy --name go@127.0.0.1")
-		harness.EvalWithin(t, web, "['go@127.0.0.1','shop@127.0.0.1']", "lists:sort(nodes())")
+		harness.EvalWithin(t, web, "['go@127.0.0.1','shop@127.0.0.1']", "lists:sort(nodes(connected))")
 		harness.Eval(t, jobs, "[]", "nodes(connected)")
 
 		register("jobs@127.0.0.1")

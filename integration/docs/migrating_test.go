@@ -37,8 +37,8 @@ func TestMigrationGuide(t *testing.T) {
 
 			c.Shell("cd " + dir + " && " + convert).Exits(0)
 			c.Shell("cd " + dir + " && exec " + keep)
-			harness.EvalWithin(t, shop, "['go@127.0.0.1','web@127.0.0.1']", "lists:sort(nodes())")
-			harness.EvalWithin(t, web, "['go@127.0.0.1','shop@127.0.0.1']", "lists:sort(nodes())")
+			harness.EvalWithin(t, shop, "['go@127.0.0.1','web@127.0.0.1']", "lists:sort(nodes(connected))")
+			harness.EvalWithin(t, web, "['go@127.0.0.1','shop@127.0.0.1']", "lists:sort(nodes(connected))")
 		})
 	})
 	t.Run("replace", func(t *testing.T) {

@@ -241,7 +241,7 @@ func podEPMDs(t *testing.T, release string, ips []string) []*beam.EPMD {
 func awaitMember(t *testing.T, b *beam.Node, name string, connected bool) {
 	t.Helper()
 	eventually(t, fmt.Sprintf("%s is connected to %s: %v", b.Name(), name, connected), func() bool {
-		return b.Eval(t, "lists:member('"+name+"', nodes())") == fmt.Sprint(connected)
+		return b.Eval(t, "lists:member('"+name+"', nodes(connected))") == fmt.Sprint(connected)
 	})
 }
 

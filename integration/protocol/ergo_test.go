@@ -172,7 +172,7 @@ var effects = map[string]func(*ergoCase){
 	}),
 
 	"Process.Node": func(c *ergoCase) { require.Same(c.T, c.g.Runtime(), c.node) },
-	"Node.Name":    func(c *ergoCase) { harness.Eval(c.T, c.b, c.node.Name().String(), "hd(nodes())") },
+	"Node.Name":    func(c *ergoCase) { harness.Eval(c.T, c.b, c.node.Name().String(), "hd(nodes(connected))") },
 	"Node.PID":     belongsToGoNode(func(n gen.Node) any { return n.PID() }),
 	"Node.MakeRef": belongsToGoNode(func(n gen.Node) any { return n.MakeRef() }),
 
@@ -229,7 +229,7 @@ var effects = map[string]func(*ergoCase){
 	},
 	"RemoteNode.Disconnect": func(c *ergoCase) {
 		c.remote.Disconnect()
-		harness.EvalWithin(c.T, c.b, "[]", "nodes()")
+		harness.EvalWithin(c.T, c.b, "[]", "nodes(connected)")
 	},
 }
 
@@ -330,7 +330,7 @@ func stops(stop func(gen.Node)) func(*ergoCase) {
 		require.NoError(c.T, errorOf(g.Ping(harness.Context(c.T), c.b.Name())))
 		stop(g.Runtime())
 		require.EqualError(c.T, g.Health(), "the node has stopped")
-		harness.EvalWithin(c.T, c.b, "[]", "nodes(hidden)")
+		harness.EvalWithin(c.T, c.b, "false", "lists:member('%s', nodes(hidden))", g.Name())
 	}
 }
 

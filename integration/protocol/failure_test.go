@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -136,13 +135,14 @@ const goProcessVariable = "GONODE_TEST_GO_PROCESS"
 // TestHelperProcess is the program that startGoProcess runs, and does nothing as a normal test. It starts a Go node that
 // exports the victims module, has a process in the group victims, and subscribes to Phoenix.PubSub.
 func TestHelperProcess(t *testing.T) {
-	name, port, ok := strings.Cut(os.Getenv(goProcessVariable), " ")
-	if !ok {
+	settings := os.Getenv(goProcessVariable)
+	if settings == "" {
 		return
 	}
-	epmdPort, err := strconv.Atoi(port)
+	cfg := node.Config{Cookie: harness.Cookie, EPMD: epmd.External}
+	_, err := fmt.Sscan(settings, &cfg.Name, &cfg.EPMDPort, &cfg.Visible)
 	require.NoError(t, err)
-	g, err := node.Start(t.Context(), node.Config{Name: name, Cookie: harness.Cookie, EPMD: epmd.External, EPMDPort: epmdPort})
+	g, err := node.Start(t.Context(), cfg)
 	require.NoError(t, err)
 	exportVictims(t, g)
 	join(t, g, openPG(t, g), gen.Atom("victims"))
@@ -156,7 +156,7 @@ func TestHelperProcess(t *testing.T) {
 func startGoProcess(c *harness.Cluster, name string) (process *os.Process, kill func()) {
 	c.T.Helper()
 	cmd := exec.Command(os.Args[0], "-test.run=^TestHelperProcess$")
-	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%s@127.0.0.1 %d", goProcessVariable, name, c.EPMD.Port))
+	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%s@127.0.0.1 %d %t", goProcessVariable, name, c.EPMD.Port, c.Visible))
 	cmd.Stderr = c.T.Output()
 	_, err := cmd.StdinPipe()
 	require.NoError(c.T, err)

@@ -27,7 +27,7 @@ func TestConnectedGoNodeDoesNotDisturbGlobalOrPG(t *testing.T) {
 			{"the other node knows the name", "rpc:call('b@127.0.0.1', global, whereis_name, [name]) =:= self()", "true"},
 			{"the name is free again", "global:unregister_name(name), global:whereis_name(name)", "undefined"},
 			{"a lock is held and released", "global:trans({lock, self()}, fun() -> done end)", "done"},
-			{"a call to all nodes is answered by the Go node, too", "lists:sort(element(2, gen_server:multi_call(nobody, hello)))", "['a@127.0.0.1','b@127.0.0.1','go@127.0.0.1']"},
+			{"a call to all nodes is answered by the Go node, too", "lists:sort(element(2, gen_server:multi_call([node() | nodes(connected)], nobody, hello)))", "['a@127.0.0.1','b@127.0.0.1','go@127.0.0.1']"},
 			{"a process joins a group", "pg:join(group, self())", "ok"},
 			{"the other node sees the member", "gonode_test:wait(fun() -> [self()] =:= rpc:call('b@127.0.0.1', pg, get_members, [group]) end)", "true"},
 		})
@@ -59,18 +59,22 @@ func TestGlobalSurvivesGoNodeFailures(t *testing.T) {
 
 		resume := harness.Suspend(t, process)
 		register("while_it_hangs")
-		harness.Eval(t, b, "true", "register(waiting, spawn(fun() -> done = "+lock+" end))")
+		harness.Eval(t, b, "true", "Pid = spawn(fun() -> receive go -> done = "+lock+" end end), register(waiting, Pid), go =:= (Pid ! go)")
 		hang := 100 * time.Millisecond
 		if needs.Asked("all") {
 			hang = 8 * time.Second
 		}
 		time.Sleep(hang)
-		harness.Eval(t, b, "true", "is_pid(whereis(waiting))")
+		if c.Visible {
+			harness.Eval(t, b, "true", "is_pid(whereis(waiting))")
+		} else { // nobody asks it for a lock
+			harness.EvalWithin(t, b, "undefined", "whereis(waiting)")
+		}
 		resume()
 		harness.EvalWithin(t, b, "undefined", "whereis(waiting)")
 
 		harness.Eval(t, a, "true", "erlang:disconnect_node('b@127.0.0.1')")
-		harness.EvalWithin(t, b, "['go@127.0.0.1']", "nodes()")
+		harness.EvalWithin(t, b, "['go@127.0.0.1']", "nodes(connected)")
 		harness.EvalWithin(t, b, "undefined", "global:whereis_name(before)")
 		harness.Eval(t, a, "pong", "net_adm:ping('b@127.0.0.1')")
 		harness.EvalWithin(t, b, "true", "is_pid(global:whereis_name(before))")

@@ -26,16 +26,16 @@ import (
 func TestNodesConnectWhicheverSideDials(t *testing.T) {
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		b := c.Beam("b")
-		for _, kind := range []string{"visible", "hidden"} {
+		for kind, list := range map[string]string{"default": "hidden", "visible": "visible", "hidden": "hidden"} {
 			for _, dialer := range []string{"go", "erlang"} {
 				t.Run(kind+", dialed by "+dialer, func(t *testing.T) {
-					g := c.GoNode(kind+"_"+dialer, func(cfg *node.Config) { cfg.Hidden = kind == "hidden" })
+					g := c.GoNode(kind+"_"+dialer, func(cfg *node.Config) { cfg.Visible, cfg.Hidden = kind == "visible", kind == "hidden" })
 					if dialer == "go" {
 						require.NoError(t, g.Connect(harness.Context(t), b.Name()))
 					} else {
 						harness.Eval(t, b, "true", "net_kernel:connect_node('%s')", g.Name())
 					}
-					harness.EvalWithin(t, b, fmt.Sprintf("['%s']", g.Name()), "nodes(%s)", kind)
+					harness.EvalWithin(t, b, fmt.Sprintf("['%s']", g.Name()), "nodes(%s)", list)
 					harness.Eventually(t, "the Go node lists the Erlang node", func() bool { return harness.NodeNames(g) == b.Name() })
 					require.Equal(t, dialer == "erlang", g.Nodes()[0].Inbound)
 
@@ -77,7 +77,7 @@ func TestSimultaneousDialsLeaveOneConnection(t *testing.T) {
 				require.Equal(t, round+1, w.Ups(b.Name()), "there was one nodeup in each round")
 				harness.Greeted(t, g, b)
 				require.True(t, g.Disconnect(b.Name()))
-				harness.EvalWithin(t, b, "[]", "nodes()")
+				harness.EvalWithin(t, b, "[]", "nodes(connected)")
 			}
 			harness.Shutdown(t, g)
 		}

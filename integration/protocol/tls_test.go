@@ -253,7 +253,7 @@ func TestCommandsUseAndDiagnoseTLS(t *testing.T) {
 
 		run := c.Gonode(fmt.Sprintf("run --name go@127.0.0.1 --strategy epmd --hosts a@127.0.0.1 --tls-cert %s --tls-ca %s", cert, ca.File))
 		run.Prints("up +a@127.0.0.1")
-		harness.EvalWithin(t, a, "['go@127.0.0.1']", "nodes()")
+		harness.EvalWithin(t, a, "['go@127.0.0.1']", "nodes(connected)")
 		// With this file, an Erlang node accepts nobody, but still connects to other nodes.
 		outgoing := filepath.Join(t.TempDir(), "outgoing.conf")
 		options := fmt.Sprintf("[{server, [{fail_if_no_peer_cert, true}]}, {client, [{certfile, %q}, {cacertfile, %q}]}].", cert, ca.File)

@@ -13,15 +13,15 @@ func TestRunConnectsPrintsEventsAndStopsOnSIGTERM(t *testing.T) {
 		a := c.Beam("a")
 		run := c.Gonode("run --name go@127.0.0.1 --strategy epmd --hosts a@127.0.0.1,b@127.0.0.1")
 		run.Prints("up +a@127.0.0.1")
-		harness.EvalWithin(t, a, "['go@127.0.0.1']", "nodes()")
+		harness.EvalWithin(t, a, "['go@127.0.0.1']", "nodes(connected)")
 		a.Kill()
 		run.Prints("down +a@127.0.0.1 connection_closed")
 
 		b := c.Beam("b")
 		run.Prints("up +b@127.0.0.1")
-		harness.EvalWithin(t, b, "['go@127.0.0.1']", "nodes()")
+		harness.EvalWithin(t, b, "['go@127.0.0.1']", "nodes(connected)")
 		run.Stop(syscall.SIGTERM)
-		harness.EvalWithin(t, b, "[]", "nodes()")
+		harness.EvalWithin(t, b, "[]", "nodes(connected)")
 	})
 }
 
