@@ -44,6 +44,11 @@ screw: refused with not_found
 nut: there is no such process
 $`, client.Stdout.String())
 		harness.EvalWithin(t, shop, "[]", "nodes(connected)")
+
+		shop.Kill()
+		client = c.Example("exec client stock nut")
+		client.Exits(0)
+		require.Contains(t, client.Stdout.String(), "nut: not sent, so it is safe to try again: call ")
 	})
 }
 

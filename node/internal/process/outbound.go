@@ -9,6 +9,7 @@ import (
 
 	"gonode/dist"
 	"gonode/etf"
+	"gonode/internal/util/retry"
 	"gonode/node/internal/peers"
 )
 
@@ -117,12 +118,13 @@ func (t *Table) newCall(c *peers.Conn, to dist.Signal) (o *Outbound, message *di
 	return o, message
 }
 
-// await starts the call and waits for its result. If ctx is done first, it cancels the call.
+// await starts the call and waits for its result. If ctx is done first, it cancels the call. The last signal carries the
+// request, so the call is safe to retry if any signal couldn't be queued.
 func (o *Outbound) await(ctx context.Context, signals ...*dist.Signal) (Result, error) {
 	result := make(chan Result, 1)
 	o.done = func(r Result) { result <- r }
 	if err := o.start(ctx, signals...); err != nil {
-		return Result{}, err
+		return Result{}, retry.Safe(err)
 	}
 	select {
 	case r := <-result:
