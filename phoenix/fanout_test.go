@@ -63,6 +63,7 @@ func TestHungNodeDelaysNoBroadcastToOthers(t *testing.T) {
 				require.NoError(t, err)
 				require.Zero(t, time.Since(began))
 				err = <-result
+				require.False(t, node.SafeToRetry(err), "the other node has received the broadcast")
 			}
 		})
 	}
