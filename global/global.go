@@ -9,6 +9,7 @@ import (
 
 	"gonode/etf"
 	"gonode/internal/delegate"
+	"gonode/internal/util/retry"
 	"gonode/node"
 )
 
@@ -30,7 +31,8 @@ var ErrNoNodes = errors.New("no Erlang node is connected")
 // set, the Erlang nodes need permission to call global:resolve_it.
 func Register(ctx context.Context, n *node.Node, name any, pid etf.PID) error {
 	if err := register(ctx, n, name, pid); err != nil {
-		return fmt.Errorf("register %s in global: %w", etf.FormatLimit(name, 100), err)
+		// The error may be that of the last of several calls.
+		return retry.Revoke(fmt.Errorf("register %s in global: %w", etf.FormatLimit(name, 100), err))
 	}
 	return nil
 }
