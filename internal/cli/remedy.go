@@ -30,6 +30,12 @@ type listenAdviser interface {
 	ListenAdvice(setting string) string
 }
 
+// acceptedCookie is a cookie mismatch with one node, while other nodes have accepted the program's cookie.
+type acceptedCookie interface {
+	error
+	CookieIsAccepted()
+}
+
 const portAdvice = "stop the program that is using the port (possibly an older instance of this one), or choose another port"
 
 // describe returns an error as a line of text, and its remedy or "".
@@ -54,6 +60,9 @@ func (a *App) remedy(err error, general string) string {
 	case a.IsChild: // the parent configures the child, so flags don't apply
 		return general
 	case errors.Is(err, handshake.ErrCookie):
+		if _, ok := errors.AsType[acceptedCookie](err); ok {
+			return general
+		}
 		return a.CookieRemedy()
 	case onlyPeerUsesTLS(err) && a.hasFlag("tls-optfile"):
 		return "the other node uses TLS: pass its ssl_dist_optfile with --tls-optfile"

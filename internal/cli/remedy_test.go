@@ -10,6 +10,7 @@ import (
 	"gonode/dist"
 	"gonode/dist/handshake"
 	"gonode/node"
+	"gonode/node/nodetest"
 )
 
 func TestRemedyFollowsFromCause(t *testing.T) {
@@ -37,4 +38,16 @@ func TestRemedyFollowsFromCause(t *testing.T) {
 func TestDoctorCanBeTheOnlyRemedy(t *testing.T) {
 	_, hint := new(App).describe(&node.ConnectError{Node: "a@h", Stage: node.StageConnect, Err: errors.New("failed")})
 	require.Equal(t, "to find the cause, run gonode doctor a@h", hint)
+}
+
+func TestCookieThatOthersHaveAcceptedIsNotBlamed(t *testing.T) {
+	n, other := nodetest.Start(t), nodetest.Start(t)
+	odd := nodetest.Start(t, func(c *node.Config) { c.Cookie = "other" })
+	_, hint := new(App).describe(n.Connect(t.Context(), odd.Name()))
+	require.Equal(t, cookieAdvice, hint)
+
+	require.NoError(t, n.Connect(t.Context(), other.Name()))
+	_, hint = new(App).describe(n.Connect(t.Context(), odd.Name()))
+	require.Contains(t, hint, "so check that of "+odd.Name())
+	require.NotContains(t, hint, cookieAdvice)
 }
