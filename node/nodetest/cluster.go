@@ -40,16 +40,16 @@ const topology = "nodetest"
 // NewCluster starts a Go node with one topology, which discovers the cluster's other nodes. The change functions
 // modify the Go node's configuration, as for [Start]. Pass [Form] to have it connect the Erlang nodes to each other.
 //
-// The requirements and limits of [Erlang] apply, so the test is skipped if Erlang is missing.
+// A cluster of Go nodes needs no Erlang. The requirements and limits of [Erlang] apply to [Cluster.Start], which skips the test if
+// Erlang is missing.
 func NewCluster(t testing.TB, change ...func(*node.Config)) *Cluster {
 	t.Helper()
-	erlang := findErlang(t)
 	c := &Cluster{
 		t: t, settleTime: settleTime,
 		started: make(map[string]bool), running: make(map[string]member), changed: make(chan struct{}),
 	}
 	g := c.newGoNode("gonode", change)
-	c.launcher = newLauncher(t, erlang, g.node)
+	c.launcher = newLauncher(t, g.node)
 	c.Node = g.node
 	c.addGoNode(g)
 	return c

@@ -37,5 +37,5 @@
 //
 // [Erlang] starts a real Erlang node as the peer, which is used in the same way. [NewCluster] runs several Erlang and Go nodes,
 // which can connect to each other, and can be stopped, killed and restarted. [Cluster.Split] and [Cluster.Heal] simulate a netsplit
-// between them. Erlang and NewCluster skip the test if Erlang is not installed.
+// between them. Erlang and Cluster.Start skip the test if Erlang is not installed.
 package nodetest

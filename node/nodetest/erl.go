@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -19,24 +20,56 @@ import (
 
 // installation is a way to run erl that is known to work.
 type installation struct {
-	env      []string
-	tickTime int // net_ticktime in seconds, which the test may have set with flags or in a file
+	env       []string
+	tickTime  int  // net_ticktime in seconds, which the test may have set with flags or in a file
+	needsHome bool // it works only with a temporary home directory
 }
 
-// findErlang skips the test unless erl can start a named node. Finding erl in PATH isn't enough: a version manager's shim
-// fails if no version is selected.
+// installations holds the results of findErlang, because each attempt boots a BEAM. The key consists of the working directory
+// and the environment, which decide which erl runs and how.
+var installations = struct {
+	sync.Mutex
+	found map[string]installation
+}{found: make(map[string]installation)}
+
+// findErlang skips the test unless erl can start a named node.
 func findErlang(t testing.TB) installation {
 	t.Helper()
-	found, err := tryErlang(os.Environ())
+	env := os.Environ()
+	dir, _ := os.Getwd()
+	key := strings.Join(append(slices.Clip(env), dir), "\x00")
+	installations.Lock()
+	defer installations.Unlock()
+	found, ok := installations.found[key]
+	if !ok {
+		found = probeErlang(t, env)
+		installations.found[key] = found
+	}
+	if found.needsHome {
+		found.env = withHome(t, env) // the earlier directory has been removed with its test
+	}
+	return found
+}
+
+// probeErlang implements findErlang. Finding erl in PATH isn't enough: a version manager's shim fails if no version is selected.
+func probeErlang(t testing.TB, env []string) installation {
+	t.Helper()
+	found, err := tryErlang(env)
 	if err != nil {
 		// Erlang boots with ~/.erlang.cookie, but some CI jobs have no home directory in which to create it. The real home
 		// comes first because shims need it.
-		found, err = tryErlang(append(os.Environ(), "HOME="+t.TempDir()))
+		found, err = tryErlang(withHome(t, env))
+		found.needsHome = true
 	}
 	if err != nil {
 		t.Skipf("needs Erlang: %v", err)
 	}
 	return found
+}
+
+// withHome returns env with a temporary home directory.
+func withHome(t testing.TB, env []string) []string {
+	return append(slices.Clip(env), "HOME="+t.TempDir())
 }
 
 func tryErlang(env []string) (installation, error) {
