@@ -47,6 +47,10 @@ func importCommand(a *cli.App) *cobra.Command {
 			}
 			c := newConverter(a, args[0])
 			topologies, err := elixirconfig.Topologies(text)
+			if len(topologies) == 0 && elixirconfig.IsErlang(text) {
+				return cli.WithHint(cli.Usagef("config import: %s is written in Erlang, but this command reads only Elixir", args[0]),
+					"import the Elixir file that it was generated from, such as config/runtime.exs, or write the topologies by hand")
+			}
 			if syntax, ok := errors.AsType[*input.LineError](err); ok {
 				c.line = syntax.Line
 				c.notef("%s, so topologies or options may be missing", syntax.Problem)
