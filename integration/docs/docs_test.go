@@ -40,7 +40,7 @@ var testedElsewhere = map[string]string{
 	"docs/streams.md elixir":                 "TestGeneratedClientUploads",
 	"docs/stream-protocol.md erlang":         "TestErlangStreamExamplesInManualWork",
 	"docs/calling-beam.md console":           "TestFirstSectionOfCallingBeamDocWorks",
-	"docs/calling-beam.md elixir":            "TestPhoenixContextRecipes",
+	"docs/routing.md":                        "TestRoutingDocWorks and TestRoutingDocQuotesExample",
 	"docs/inspecting.md dockerfile":          "integration/compose",
 	"docs/deployment.md sh Your own program": "TestStepsInTestingDocWork",
 	"docs/deployment.md sh systemd":          "integration/compose and integration/release",

@@ -22,8 +22,9 @@ func BuildCommand() error { return buildCommand() }
 
 var (
 	buildCommand  = builder("cmd/gonode")
-	buildExamples = builder("integration/payloads", "examples/client", "examples/ergo", "examples/files", "examples/pubsub",
-		"examples/stock", "examples/strategy", "examples/subscribe", "examples/team", "examples/thumbnails", "examples/worker")
+	buildExamples = builder("integration/payloads", "examples/client", "examples/ergo", "examples/files", "examples/gateway",
+		"examples/pubsub", "examples/stock", "examples/strategy", "examples/subscribe", "examples/team", "examples/thumbnails",
+		"examples/worker")
 )
 
 // builder returns a function that, on its first call, builds the programs in the given directories.
