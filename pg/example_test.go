@@ -54,10 +54,8 @@ func Example_service() {
 	fmt.Println(err)
 }
 
-// In this example, a program calls any one of the nodes that are ready to handle calls. A Phoenix application would signal
-// that it is ready by joining the group in its supervisor's last child:
-//
-//	{Agent, fn -> :pg.join(:web, self()) end}
+// In this example, a program calls any one of the nodes that are ready to handle calls. docs/routing.md shows how
+// an Elixir or Erlang application joins the group, and leaves it before it stops.
 func ExampleScope_Pick() {
 	ctx := context.Background()
 	n, err := node.Start(ctx, node.Config{Name: "go@127.0.0.1", Listen: "127.0.0.1:0", EPMD: epmd.None})
