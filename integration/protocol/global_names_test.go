@@ -17,7 +17,10 @@ import (
 // node leaves.
 func TestErlangFindsGoProcessByGlobalName(t *testing.T) {
 	harness.BothWays(t, func(t *testing.T, c *harness.Cluster) {
-		t.Run("visible", func(t *testing.T) { testGlobalNames(t, harness.NewCluster(t, c.Release), false) })
+		testGlobalNames(t, c, false)
+		if c.Visible {
+			return
+		}
 		t.Run("hidden", func(t *testing.T) {
 			needs.Long(t)
 			testGlobalNames(t, harness.NewCluster(t, c.Release), true)

@@ -53,7 +53,10 @@ func awaitMembers(t *testing.T, scope *pg.Scope, group any, want int) []gen.PID 
 // Go and Erlang processes see the same groups when processes on either side join, leave or exit.
 func TestGoAndErlangShareProcessGroups(t *testing.T) {
 	harness.BothWays(t, func(t *testing.T, c *harness.Cluster) {
-		t.Run("visible", func(t *testing.T) { testProcessGroups(t, harness.NewCluster(t, c.Release), false) })
+		testProcessGroups(t, c, false)
+		if c.Visible {
+			return
+		}
 		t.Run("hidden", func(t *testing.T) {
 			needs.Long(t)
 			testProcessGroups(t, harness.NewCluster(t, c.Release), true)

@@ -53,22 +53,22 @@ func requireStream(t *testing.T, sub *phoenix.Subscription, senders, count int) 
 // Each subscriber must receive every message once and in order, with all Phoenix.PubSub versions and pool sizes, and even
 // if the Go node is hidden.
 func TestPubSubDeliversBetweenGoAndErlang(t *testing.T) {
-	harness.BothWays(t, func(t *testing.T, c *harness.Cluster) {
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		for i, test := range []struct {
 			version  string
 			poolSize int
-			hidden   bool
-		}{{"2.2", 5, false}, {"2.2", 1, true}, {"2.1.0", 2, false}, {"2.0", 1, false}} {
-			if i > 1 && !slices.Contains(harness.Newest(t), c.Release) {
+			mode     string
+		}{{"2.2", 5, "default"}, {"2.2", 5, "visible"}, {"2.2", 1, "hidden"}, {"2.1.0", 2, "default"}, {"2.0", 1, "visible"}} {
+			if i > 2 && !slices.Contains(harness.Newest(t), c.Release) {
 				break // older Phoenix versions differ only in their messages, so one OTP release is enough for them
 			}
-			t.Run(fmt.Sprintf("%s pool %d hidden %v", test.version, test.poolSize, test.hidden), func(t *testing.T) {
-				if i > 0 {
+			t.Run(fmt.Sprintf("%s pool %d %s", test.version, test.poolSize, test.mode), func(t *testing.T) {
+				if i > 1 {
 					needs.Long(t)
 				}
 				c := harness.NewCluster(t, c.Release)
-				hidden := func(cfg *node.Config) { cfg.Hidden = test.hidden }
-				testPubSub(t, c, c.GoNode("go", harness.Quietly, hidden), test.version, test.poolSize)
+				mode := func(cfg *node.Config) { cfg.Visible, cfg.Hidden = test.mode == "visible", test.mode == "hidden" }
+				testPubSub(t, c, c.GoNode("go", harness.Quietly, mode), test.version, test.poolSize)
 			})
 		}
 	})
