@@ -18,14 +18,16 @@ Mark = spawn(fun() ->
     lists:member(Self, nodes(hidden)) andalso Wait()
 end),
 
-%% The mark of an earlier connection may not have exited yet. The new one has if Self has left.
-case whereis(Name) of
-    undefined ->
-        ok;
-    Earlier ->
-        catch unregister(Name),
-        Earlier ! {nodedown, Self, []}
+%% The mark of an earlier connection may not have exited yet.
+try
+    Earlier = whereis(Name),
+    unregister(Name),
+    Earlier ! {nodedown, Self, []}
+catch
+    error:badarg -> ok
 end,
+
+%% This fails if the new mark has already exited, or another call has registered one meanwhile.
 try register(Name, Mark) of
     true -> ok
 catch

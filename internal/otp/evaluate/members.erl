@@ -6,7 +6,11 @@
 
 GoMembers = fun() ->
     IsMarked = fun(Node) ->
-        is_pid(catch whereis(list_to_existing_atom("gonode_member:" ++ atom_to_list(Node))))
+        try list_to_existing_atom("gonode_member:" ++ atom_to_list(Node)) of
+            Name -> is_pid(whereis(Name))
+        catch
+            error:_ -> false
+        end
     end,
     lists:filter(IsMarked, nodes(hidden))
 end,
