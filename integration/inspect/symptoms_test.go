@@ -230,17 +230,24 @@ func TestCongestedConnectionToHiddenNodeIsReported(t *testing.T) {
 // The receiver and the network keep up, but the senders fill the connection's buffer faster than its port can empty it.
 func TestFloodedConnectionIsReported(t *testing.T) {
 	needs.Long(t)
-	harness.OneReleaseAlone(t, func(t *testing.T, c *harness.Cluster) {
-		twoSchedulers := func(o *beam.Options) { o.Args = []string{"+S", "2:2"} }
-		shop, sink := c.Beam("shop", twoSchedulers), c.Beam("sink")
-		harness.Eval(t, shop, "pong", "net_adm:ping('%s')", sink.Name())
-		harness.Eval(t, shop, "ok", `Targets = lists:duplicate(1000, {x, '%s'}), Messages = lists:duplicate(1000, <<0:8000>>),
-			Flood = fun Flood() -> lists:zipwith(fun erlang:send/2, Targets, Messages), Flood() end,
-			[spawn(Flood) || _ <- lists:seq(1, 32)], ok`, sink.Name())
-		requireReports(c, "the survey", []string{"shop can't send to sink fast enough"}, func() string {
-			return report(health.Find(examine(c, "shop")))
+	for kind, startSink := range map[string]func(*harness.Cluster) string{
+		"erlang": func(c *harness.Cluster) string { return c.Beam("sink").Name() },
+		"go":     func(c *harness.Cluster) string { return c.GoNode("sink", harness.Quietly).Name() },
+	} {
+		t.Run(kind, func(t *testing.T) {
+			harness.OneReleaseAlone(t, func(t *testing.T, c *harness.Cluster) {
+				twoSchedulers := func(o *beam.Options) { o.Args = []string{"+S", "2:2"} }
+				shop, sink := c.Beam("shop", twoSchedulers), startSink(c)
+				harness.Eval(t, shop, "pong", "net_adm:ping('%s')", sink)
+				harness.Eval(t, shop, "ok", `Targets = lists:duplicate(1000, {x, '%s'}), Messages = lists:duplicate(1000, <<0:8000>>),
+					Flood = fun Flood() -> lists:zipwith(fun erlang:send/2, Targets, Messages), Flood() end,
+					[spawn(Flood) || _ <- lists:seq(1, 32)], ok`, sink)
+				requireReports(c, "the survey", []string{"shop can't send to sink fast enough"}, func() string {
+					return report(health.Find(examine(c, "shop")))
+				})
+			})
 		})
-	})
+	}
 }
 
 // The test covers a congested connection, an expiring certificate and an unreadable certificate.

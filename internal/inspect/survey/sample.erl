@@ -6,6 +6,7 @@
 %% Input:   Rest - the program waiting.erl
 %% Input:   Cap - passed on to waiting.erl
 %% Input:   Hold - passed on to waiting.erl
+%% Input:   Members - passed on to waiting.erl
 %% Uses:    budget.erl - LimitHeap, FoldChunks
 %% Uses:    evaluate.erl - Evaluate
 %% Result:  A health.Sample, and whether it is complete.
@@ -91,6 +92,7 @@ case {Lengths, Suspended, Candidates} of
             'Waiting' => Waiting,
             'Candidates' => Candidates,
             'Cap' => Cap,
-            'Hold' => Hold
+            'Hold' => Hold,
+            'Members' => Members
         })
 end.

@@ -7,6 +7,7 @@
 %% Input:   Suspended - the suspended processes
 %% Input:   Candidates - the functions in which to look for groups
 %% Input:   Hold - how long a process must keep waiting, in milliseconds
+%% Input:   Members - the names of the members that the node saw at its latest pulse, as binaries
 %% Uses:    tools.erl - Name, Label, Frames, OwnFrames, Place, InfoOfEach, Select
 %% Uses:    budget.erl - FlatMapChunks
 %% Uses:    stacks.erl - GroupByStack
@@ -85,11 +86,12 @@ IsBlocked = fun(Node) ->
 end,
 
 %% C and Java nodes, which are hidden, would pass the probe to their program. Hidden nodes are
-%% therefore probed only if they have fallen behind. Visible nodes are always probed, because
-%% senders can fill the buffer even while the port keeps up.
+%% therefore probed only if they have fallen behind. Members, including the Go nodes that are hidden
+%% only from Erlang, are always probed, because senders can fill the buffer even while the port keeps up.
 NodesToProbe = fun() ->
     Drained = [Node || {Node, Controller} <- erlang:system_info(dist_ctrl), IsDrained(Controller)],
-    nodes(visible) ++ (nodes(hidden) -- Drained)
+    Spared = [Node || Node <- Drained, not lists:member(atom_to_binary(Node, utf8), Members)],
+    nodes(visible) ++ (nodes(hidden) -- Spared)
 end,
 
 StillSuspended = fun(Pids) -> Select(InfoOfEach(Pids, status), {{'_', suspended}, '$1'}, [], '$1') end,
