@@ -14,7 +14,11 @@ import (
 	"gonode/internal/inspect/health"
 )
 
-const scanInterval = 50 * time.Second
+const (
+	scanInterval = 50 * time.Second
+	bootWindow   = 10 * time.Second // the length of one run of boot.erl
+	longestBoot  = 10 * time.Minute // boot.erl doesn't run on older nodes
+)
 
 // scanJob reads data that changes slowly, or that needs a reply from a process on the node.
 func scanJob() job {
@@ -36,12 +40,30 @@ func scanJob() job {
 	}
 }
 
+// bootJob has a node scanned as soon as it finishes its start command. Until then, a server such as mix run --no-halt looks like
+// a script, whose crash isn't reported.
+func bootJob() job {
+	return job{
+		next: func(n *member) (time.Duration, bool) {
+			isScript := n.Scan != nil && n.Scan.Style == health.Script
+			if !isScript || n.rescan || n.Age() > longestBoot {
+				return never, false
+			}
+			return firstInterval, false
+		},
+		run: func(ctx context.Context, s *Survey, n member) (func(*member), error) {
+			var status string
+			err := s.evaluate(ctx, n.Name, bootWindow, program("boot"), map[string]any{"Window": bootWindow.Milliseconds()}, &status)
+			return func(n *member) { n.rescan = n.rescan || status == "started" }, err
+		},
+	}
+}
+
 // scanResult is the result of scan.erl.
 type scanResult struct {
 	health.Scan
 	began      time.Time
 	Failed     map[health.Query]string // the reason for each failed query
-	Stopping   bool                    // the node is shutting down
 	Masters    []gen.PID               // the application masters
 	Restarting []struct {              // supervisors that have restarted a child
 		PID gen.PID
@@ -55,11 +77,29 @@ type scanResult struct {
 		File string
 		DER  []byte // empty if the file contains no certificate or can't be read
 	}
+
+	Status       string // of init: starting until the start command has returned, then started or stopping
+	Progress     string // of the boot script, which reports started before the start command runs
+	IsUnattended bool   // the node has no prompt
+	IsRelease    bool
+}
+
+// style returns the way in which the node is run.
+func (s *scanResult) style() health.Style {
+	switch {
+	case s.IsRelease && s.Progress != "started": // the boot script is starting its applications
+		return health.Server
+	case s.Status != "started":
+		return health.Script
+	case s.IsRelease || s.IsUnattended:
+		return health.Server
+	}
+	return health.Shell
 }
 
 func (s *scanResult) store(n *member) {
 	n.rescan = false
-	if s.Stopping && n.Scan != nil { // keep the previous scan, because this one would show applications as stopped
+	if s.Status == "stopping" && n.Scan != nil { // keep the previous scan, because this one would show applications as stopped
 		n.Ending = health.Stopped
 		return
 	}
@@ -120,6 +160,7 @@ func (s *scanResult) storeRestarts(n *member) {
 // read returns the Scan, completed with values parsed from the node's /proc and cgroup files.
 func (s *scanResult) read() *health.Scan {
 	scan := s.Scan
+	scan.Style = s.style()
 	scan.Free = 1024 * entry(s.Host, "MemAvailable:")
 	total := 1024 * entry(s.Host, "MemTotal:")
 	scan.HostMemory = health.Usage{Used: total - scan.Free, Limit: total}

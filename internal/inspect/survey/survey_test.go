@@ -179,7 +179,8 @@ func TestExpensiveJobsDoNotRunOnHealthyNode(t *testing.T) {
 	}
 	s.mu.Unlock()
 	s.running.Wait()
-	require.Equal(t, []bool{true, true, true, false, false, false, true, true}, running, "watch, scan, sample, restarts, owners, Go, shutdown, ending")
+	const names = "watch, scan, sample, restarts, owners, Go, shutdown, ending, boot"
+	require.Equal(t, []bool{true, true, true, false, false, false, true, true, false}, running, names)
 }
 
 // A connection would halt the node.
