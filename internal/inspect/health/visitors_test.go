@@ -31,6 +31,7 @@ func TestOnlyExpectedNodesAreMissing(t *testing.T) {
 		{"a new replica of such a shell", "0 : a1@h-iex, 1 : a1@h-iex a2@h-iex, 2 : a1@h-iex", "a2@h-iex"},
 		{"its replacement", "0 : a1@h-iex, 1 : , 2 : a2@h-iex", ""},
 		{"a job beside such a shell", "0 : a1@h-iex, 1 : a1@h-iex a-job, 2 : a1@h-iex", ""},
+		{"such a shell after a job that looks like a server", "0 : a-iex, 1 : a-iex a2, 2 : a2", "a-iex"},
 		{"a long job beside a listed shell", "0 : a1@listed-iex, 1 : a1@listed-iex a-job, 60 : a1@listed-iex a-job, 61 : a1@listed-iex", ""},
 		{"a console beside a server that is a script", "0 : a1@h-job, 1 : a1@h-job a-iex, 2 : a1@h-job", ""},
 		{"that server beside the console", "0 : a1@h-job, 1 : a1@h-job a-iex, 60 : a1@h-job a-iex, 61 : a-iex", "a1@h-job"},
@@ -71,6 +72,21 @@ func TestBriefNodeWithoutApplicationIsScript(t *testing.T) {
 		r.Update(left, []*Node{shop}, listed)
 		assert.Equal(t, tt.isMissing, r.Gone(left)[0].Overdue, "%+v", tt)
 	}
+}
+
+func TestBriefScriptsThatFollowEachOtherAreNoCrashLoop(t *testing.T) {
+	var r Membership
+	shop := nodeOnListedHost("shop@1", now)
+	r.Update(now, []*Node{shop}, nil)
+	at := now
+	for range 2 * ManyRestarts {
+		at = at.Add(2 * time.Second)
+		tool := nodeOnListedHost("tool@1", at)
+		tool.Scan.Style = Server
+		r.Update(at, []*Node{shop, tool}, map[string]bool{shop.Name: true, tool.Name: true})
+	}
+	assert.Empty(t, r.Update(at.Add(time.Second), []*Node{shop}, nil))
+	assert.Empty(t, r.Crashes(at))
 }
 
 func TestScanJustBeforeACrashCounts(t *testing.T) {
