@@ -121,7 +121,7 @@ func TestDoctorExplainsUnreachableNodes(t *testing.T) {
 		})
 		c.GoNode("short", func(cfg *node.Config) { cfg.Name = "short@localhost" })
 		c.GoNode("poor", func(cfg *node.Config) { cfg.Flags = dist.Visible &^ (dist.FlagMandatory25Digest | dist.FlagUTF8Atoms) })
-		harness.Connect(t, c.GoNode("twin"), a)
+		harness.Connect(t, c.GoNode("twin", func(cfg *node.Config) { cfg.Visible = true }), a)
 
 		c.VerifyDiagnoses([]harness.Diagnosis{
 			{"a long name can't reach a short one", "--name me@127.0.0.1 a@localhost", 2, "name_form", ""},
