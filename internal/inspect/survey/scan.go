@@ -64,6 +64,7 @@ type scanResult struct {
 	health.Scan
 	began      time.Time
 	Failed     map[health.Query]string // the reason for each failed query
+	Stopping   bool                    // the node is shutting down
 	Masters    []gen.PID               // the application masters
 	Restarting []struct {              // supervisors that have restarted a child
 		PID gen.PID
@@ -77,29 +78,11 @@ type scanResult struct {
 		File string
 		DER  []byte // empty if the file contains no certificate or can't be read
 	}
-
-	Status       string // of init: starting until the start command has returned, then started or stopping
-	Progress     string // of the boot script, which reports started before the start command runs
-	IsUnattended bool   // the node has no prompt
-	IsRelease    bool
-}
-
-// style returns the way in which the node is run.
-func (s *scanResult) style() health.Style {
-	switch {
-	case s.IsRelease && s.Progress != "started": // the boot script is starting its applications
-		return health.Server
-	case s.Status != "started":
-		return health.Script
-	case s.IsRelease || s.IsUnattended:
-		return health.Server
-	}
-	return health.Shell
 }
 
 func (s *scanResult) store(n *member) {
 	n.rescan = false
-	if s.Status == "stopping" && n.Scan != nil { // keep the previous scan, because this one would show applications as stopped
+	if s.Stopping && n.Scan != nil { // keep the previous scan, because this one would show applications as stopped
 		n.Ending = health.Stopped
 		return
 	}
@@ -160,7 +143,6 @@ func (s *scanResult) storeRestarts(n *member) {
 // read returns the Scan, completed with values parsed from the node's /proc and cgroup files.
 func (s *scanResult) read() *health.Scan {
 	scan := s.Scan
-	scan.Style = s.style()
 	scan.Free = 1024 * entry(s.Host, "MemAvailable:")
 	total := 1024 * entry(s.Host, "MemTotal:")
 	scan.HostMemory = health.Usage{Used: total - scan.Free, Limit: total}
