@@ -117,7 +117,8 @@ func TestGoNodeSupportsPhoenixLiveDashboard(t *testing.T) {
 
 func TestErlangShellCommandsWorkWithGoNode(t *testing.T) {
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
-		b, g := c.Beam("b"), startObserved(c)
+		visible := func(cfg *node.Config) { cfg.Visible = true } // nregs() lists only the nodes in nodes()
+		b, g := c.Beam("b"), startObserved(c, visible)
 		harness.Connect(t, g, b)
 		harness.Verify(t, b, harness.AboutGo([]harness.Claim{
 			{"ni() gets the processes", "Pids = rpc:call(Go, erlang, processes, []), {lists:member(rpc:call(Go, erlang, whereis, [geo]), Pids), c:i(Pids)}", "{true,ok}"},
