@@ -89,6 +89,20 @@ func TestBriefScriptsThatFollowEachOtherAreNoCrashLoop(t *testing.T) {
 	assert.Empty(t, r.Crashes(at))
 }
 
+func TestServerThatHasOnlyVisitedIsNotMissing(t *testing.T) {
+	for _, hasVisited := range []bool{true, false} {
+		var r Membership
+		shop, billing := new(healthyNode("shop@h", runs("shop", "1"))), new(healthyNode("billing@h", runs("billing", "1")))
+		billing.Scan.Style = Server
+		r.Update(now, []*Node{shop}, nil)
+		r.Update(now.Add(time.Minute), []*Node{shop, billing}, nil)
+		billing.Dropped, billing.Visited = true, hasVisited
+		left := now.Add(time.Minute + 5*time.Second)
+		r.Update(left, []*Node{shop}, nil)
+		assert.Equal(t, !hasVisited, r.Gone(left)[0].Overdue)
+	}
+}
+
 func TestScanJustBeforeACrashCounts(t *testing.T) {
 	var r Membership
 	r.Update(now, nil, nil)
