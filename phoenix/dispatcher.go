@@ -25,7 +25,7 @@ type defaultDispatcher struct {
 	module etf.Atom      // guarded by PubSub.mu
 }
 
-// toSubscribers returns the dispatcher module that a remote worker should use for ordinary messages, as opposed to channel events.
+// toSubscribers returns the dispatcher module that a remote worker should use unless a message needs channelServer.
 func (ps *PubSub) toSubscribers(ctx context.Context, worker etf.PID) (etf.Atom, error) {
 	d := ps.defaultOf(worker)
 	select {
