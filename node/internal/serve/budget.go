@@ -41,7 +41,7 @@ type streamBudget struct {
 	waiting  int           // number of new streams that are waiting for one of those leases to be released
 	released chan struct{} // closed when the next lease is released; nil if no stream is waiting
 
-	readerExtensions, iteratorExtensions int // total bytes by which windows are extended; see lease.extend
+	extended map[*lease]time.Time // the leases whose windows are extended, and from when each counts as stalled
 }
 
 // isPlentiful reports whether the streams use so little memory that their windows may grow.
@@ -98,7 +98,7 @@ type lease struct {
 	unread  int // bytes of buffered items
 
 	isReader  bool // the stream comes from an io.Reader
-	extension int  // bytes that are added to the window
+	extension int  // bytes that are added to the window; changed only while budget.mu is held
 }
 
 // acquire reserves a slot and the initial memory for a stream, unless the lease is already held. If the budget is exhausted,
@@ -140,23 +140,47 @@ func (l *lease) widen(window int) bool {
 // streams' share. Iterators get as much again, so that a few of them can't slow down every file.
 const maxExtensions = 4 << 20
 
+// stalledAllowances limits the total of the iterators' extensions, including those that have stalled, as a multiple of
+// the allowance. Their items can't be taken back, so there has to be a limit.
+const stalledAllowances = 4
+
 // extend sets the extension of the window, or as much of it as the other streams leave room for. Extensions have a small allowance
 // of their own, so that they neither get other streams refused nor fill a connection's send queue.
-func (l *lease) extend(extension int) {
-	b := l.budget
-	if extension == l.extension {
+//
+// An iterator that doesn't call extend again within patience has stalled, and leaves its part of the allowance to the others.
+func (l *lease) extend(extension int, patience time.Duration) {
+	if extension == 0 && l.extension == 0 {
 		return
 	}
+	b, now := l.budget, time.Now()
 	allowance := min(maxExtensions, b.memory.Limit()/32)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	total := &b.iteratorExtensions
-	if l.isReader {
-		total = &b.readerExtensions
+	delete(b.extended, l)
+	active, stalled := b.extensions(l.isReader, now)
+	room := min(allowance-active, stalledAllowances*allowance-active-stalled)
+	l.extension = max(min(extension, room), 0)
+	if l.extension == 0 {
+		return
 	}
-	others := *total - l.extension
-	l.extension = min(extension, max(allowance-others, 0))
-	*total = others + l.extension
+	if b.extended == nil {
+		b.extended = make(map[*lease]time.Time)
+	}
+	b.extended[l] = now.Add(patience)
+}
+
+// extensions returns the total extensions of either the readers or the iterators. The caller must hold b.mu.
+func (b *streamBudget) extensions(ofReaders bool, now time.Time) (active, stalled int) {
+	for l, stallsAt := range b.extended {
+		switch {
+		case l.isReader != ofReaders:
+		case !l.isReader && now.After(stallsAt):
+			stalled += l.extension
+		default:
+			active += l.extension
+		}
+	}
+	return active, stalled
 }
 
 // fit makes the buffers large enough for an item. It returns false if the other streams use too much memory to allow that.
@@ -194,7 +218,7 @@ func (l *lease) tooMuchUnread() bool {
 // close records that the stream is closed, so that new streams wait for its lease instead of being refused.
 func (l *lease) close() {
 	l.setUnread(0)
-	l.extend(0)
+	l.extend(0, 0)
 	if !l.held {
 		return
 	}
