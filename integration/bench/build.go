@@ -25,7 +25,7 @@ func build(ctx context.Context, lab *beam.Lab, o options, dir string) error {
 	if err := os.CopyFS(dir, sources); err != nil {
 		return err
 	}
-	if _, err := run(ctx, dir, filepath.Join(bin, "erlc"), "-Werror", "gonode_bench.erl",
+	if _, err := run(ctx, dir, filepath.Join(bin, "erlc"), "-Werror", "gonode_bench.erl", "gonode_bench_codec.erl",
 		"gonode_bench_download.erl", "gonode_bench_outgoing.erl", "gonode_bench_pubsub.erl"); err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ type workload struct {
 	function string
 	n        int // the argument N, chosen so that a run takes a few tenths of a second
 	name     string
-	unit     string // us, ms at most, k/s or MiB/s
+	unit     string // us, us each, ms at most, k/s or MiB/s
 
 	callers, maps int // number of concurrent callers, and of maps per call
 }
@@ -148,6 +148,8 @@ func (w workload) figures(a, b int64) []figure {
 	switch perSecond := float64(a) / time.Duration(b).Seconds(); w.unit {
 	case "us":
 		return []figure{{w.name + " p50", w.unit, float64(a) / 1000}, {w.name + " p99", w.unit, float64(b) / 1000}}
+	case "us each":
+		return []figure{{w.name, "us", 1e6 / perSecond}}
 	case "ms at most":
 		return []figure{{w.name, "ms", float64(b) / 1e6}}
 	case "k/s":
@@ -213,7 +215,7 @@ func newTables(o options) []*table {
 	}
 	tables = append(tables, newTable("the slowest small call during a large reply", distant, stallWorkloads))
 	tables = append(tables, downloadTables(o)...)
-	tables = append(tables, pubSubTable(o))
+	tables = append(tables, pubSubTable(o), codecTable(o))
 	for _, t := range tables {
 		t.workloads = slices.DeleteFunc(slices.Clone(t.workloads), func(w workload) bool { return !o.run.MatchString(w.function) })
 	}

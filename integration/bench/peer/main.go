@@ -113,7 +113,8 @@ func serve(n *node.Node, web net.Listener) error {
 	_, err3 := n.Runtime().SpawnRegister("bench_source", func() gen.ProcessBehavior { return &source{} }, gen.ProcessOptions{})
 	go http.Serve(web, http.HandlerFunc(raiseHTTP)) // ends when web is closed
 	raiseCall := func(_ context.Context, users []user) ([]user, error) { return raise(users), nil }
-	return errors.Join(err1, err2, err3, serveUploads(n), serveDownloads(n), exportPubSub(n), exportOutgoing(n), serveClient(n),
+	return errors.Join(err1, err2, err3, serveUploads(n), serveDownloads(n), exportPubSub(n), exportOutgoing(n),
+		exportCodec(n), serveClient(n),
 		node.Serve(n, "bench_service", func(_ context.Context, request int64) (int64, error) { return request, nil }),
 		node.Serve(n, "bench_blob", func(_ context.Context, mib int) ([]byte, error) { return make([]byte, mib<<20), nil }),
 		node.Serve(n, "bench_raise", raiseCall),
