@@ -1,7 +1,5 @@
 package etf
 
-import "reflect"
-
 // This file estimates the memory that decoded values take, to enforce Decoder.MaxMemory.
 
 // Approximate sizes in bytes.
@@ -43,9 +41,9 @@ func (r *Reader) keptTerm() any {
 	return r.Term()
 }
 
-// reserveEntry counts the memory for adding an entry to the Go map m.
-func (r *Reader) reserveEntry(m reflect.Value) {
-	if m.Len()%goMapGroup == 0 {
-		r.reserve(goMapGroup, m.Type().Key().Size()+m.Type().Elem().Size())
+// reserveEntry counts the memory for adding an entry of the given size to a Go map that has n entries.
+func (r *Reader) reserveEntry(n int, size uintptr) {
+	if n%goMapGroup == 0 {
+		r.reserve(goMapGroup, size)
 	}
 }
