@@ -30,11 +30,11 @@ func TestBufferIsRaisedOnlyOnBusyConnections(t *testing.T) {
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		b := c.Beam("a")
 		busy := startSource(t, c, b, "busy")
-		harness.Eval(t, b, "true", bufferAfter+" < 65536", busy.Name(), 0)
-		harness.EvalWithin(t, b, strconv.FormatBool(c.Release >= "25"), bufferAfter+" =:= 65536", busy.Name(), 8)
+		harness.Eval(t, b, "true", bufferAfter+" < 49152", busy.Name(), 0)
+		harness.EvalWithin(t, b, strconv.FormatBool(c.Release >= "25"), bufferAfter+" =:= 49152", busy.Name(), 8)
 
 		off := startSource(t, c, b, "off", func(cfg *node.Config) { cfg.KeepPeerBuffer = true })
-		harness.Eval(t, b, "true", bufferAfter+" < 65536", off.Name(), 8)
+		harness.Eval(t, b, "true", bufferAfter+" < 49152", off.Name(), 8)
 
 		tuned := startSource(t, c, b, "tuned")
 		harness.Eval(t, b, "ok", "net_kernel:setopts('%s', [{buffer, 100000}])", tuned.Name())
