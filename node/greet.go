@@ -8,6 +8,7 @@ import (
 	"gonode/etf"
 	"gonode/internal/cluster/mark"
 
+	"gonode/internal/otp/evaluate"
 	"gonode/node/internal/peers"
 	"gonode/node/internal/process"
 )
@@ -38,12 +39,8 @@ func (n *Node) greeted(c *peers.Conn) {
 
 // mark marks this node as a member on an Erlang peer. It keeps trying, and returns false if the connection has closed.
 func (n *Node) mark(c *peers.Conn) bool {
-	call := func(ctx context.Context, module, function string, result any, args ...any) error {
-		request := process.FunctionCall{Module: etf.Atom(module), Function: etf.Atom(function), Args: args}
-		return n.processes.CallFunction(ctx, c, request, result)
-	}
 	for pause := minMarkPause; ; pause = min(2*pause, maxMarkPause) {
-		err := mark.Set(n.ctx, call, n.cfg.Name)
+		err := mark.Set(n.ctx, n.callerOn(c), n.cfg.Name)
 		if err == nil {
 			return true
 		}
@@ -53,5 +50,13 @@ func (n *Node) mark(c *peers.Conn) bool {
 		case <-c.Ended():
 			return false
 		}
+	}
+}
+
+// callerOn returns a function that makes RPCs over c and no later connection. They bypass the middleware.
+func (n *Node) callerOn(c *peers.Conn) evaluate.Call {
+	return func(ctx context.Context, module, function string, result any, args ...any) error {
+		call := process.FunctionCall{Module: etf.Atom(module), Function: etf.Atom(function), Args: args}
+		return n.processes.CallFunction(ctx, c, call, result)
 	}
 }
