@@ -32,9 +32,9 @@ func (s *Survey) observationTime() time.Duration {
 	return health.DifferenceTime
 }
 
-// keepComparing runs a comparison until ctx is done, or until Examine has seen enough. In that case, it sets *hasFinished with
+// keepComparing runs a comparison until ctx is done, or until Examine has seen enough. In that case, it calls finish with
 // the lock held.
-func (s *Survey) keepComparing(ctx context.Context, compare comparison, hasFinished *bool) {
+func (s *Survey) keepComparing(ctx context.Context, compare comparison, finish func()) {
 	select {
 	case <-s.found:
 	case <-ctx.Done():
@@ -52,7 +52,7 @@ func (s *Survey) keepComparing(ctx context.Context, compare comparison, hasFinis
 			pause(ctx, briefInterval, nil)
 		case s.singleRun:
 			s.mu.Lock()
-			*hasFinished = true
+			finish()
 			s.mu.Unlock()
 			pace.Signal(s.updated)
 			return

@@ -152,9 +152,9 @@ func (s *Survey) Run(ctx context.Context) {
 			_, _ = box.Receive(ctx)
 		})
 	}
-	s.running.Go(func() { s.keepPulsing(ctx) })                                      // exits when ctx is done
-	s.running.Go(func() { s.keepComparing(ctx, s.compareNames, &s.compared.names) }) // exits when ctx is done
-	s.running.Go(func() { s.keepComparing(ctx, s.compareRows, &s.compared.rows) })   // exits when ctx is done
+	s.running.Go(func() { s.keepPulsing(ctx) })                                                       // exits when ctx is done
+	s.running.Go(func() { s.keepComparing(ctx, s.compareNames, func() { s.compared.names = true }) }) // exits when ctx is done
+	s.running.Go(func() { s.keepComparing(ctx, s.compareRows, func() { s.compared.rows = true }) })   // exits when ctx is done
 	for evaluated := time.Now(); ctx.Err() == nil; {
 		hasResults := pause(ctx, firstInterval, s.updated)
 		isSettled := s.dispatchAll(ctx)
