@@ -1,4 +1,4 @@
-# The job test runs the same targets as .ci/run. CONTRIBUTING.md describes them.
+# CONTRIBUTING.md describes what these jobs run.
 name: test
 
 on:
@@ -27,9 +27,7 @@ jobs:
           go-version: ${{ env.GO_VERSION }}
           check-latest: true
           cache-dependency-path: "**/go.sum"
-      - run: make lint
-      - run: make test
-      - run: sudo --preserve-env=HOME env "PATH=$PATH" make test-ci
+      - run: sudo --preserve-env=HOME,CI env "PATH=$PATH" .ci/run
 
   # gonode has not been tested on these systems, so this job neither runs for a push nor fails the workflow.
   platforms:

@@ -33,6 +33,7 @@ func BothWays(t *testing.T, scenario func(t *testing.T, c *Cluster)) {
 // it for scenarios that are unlikely to depend on the release.
 func NewestRelease(t *testing.T, scenario func(t *testing.T, c *Cluster)) {
 	t.Helper()
+	needs.AnyRelease(t)
 	eachOf(t, Newest(t), scenario)
 }
 
@@ -70,6 +71,7 @@ func EachReleaseAlone(t *testing.T, scenario func(t *testing.T, c *Cluster)) {
 func OneRelease(t *testing.T, scenario func(t *testing.T, c *Cluster)) {
 	t.Helper()
 	needs.Erlang(t)
+	needs.AnyRelease(t)
 	t.Parallel()
 	OneReleaseAlone(t, scenario)
 }
@@ -79,5 +81,6 @@ func OneRelease(t *testing.T, scenario func(t *testing.T, c *Cluster)) {
 func OneReleaseAlone(t *testing.T, scenario func(t *testing.T, c *Cluster)) {
 	t.Helper()
 	releases := needs.Erlang(t)
+	needs.AnyRelease(t)
 	scenario(t, NewCluster(t, releases[len(releases)-1]))
 }

@@ -16,7 +16,7 @@ var (
 	leftToTestAll = regexp.MustCompile(`needs (cost|docker|kubernetes|minutes|release|wine):`)
 
 	// quickRun matches a GONODE_TEST that lists only releases. Such a run repeats the quick tests, and skips the others on purpose.
-	quickRun = regexp.MustCompile(`^( *(otp\d+|quickelixir))+$`)
+	quickRun = regexp.MustCompile(`^( *(otp\d+|quickelixir|repeat))+$`)
 )
 
 // check returns an error that lists the tests that were skipped by mistake.
