@@ -2,8 +2,12 @@ package etf
 
 import (
 	"encoding/json"
+	"errors"
+	"reflect"
 	"strconv"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -67,4 +71,74 @@ func TestImproperListWithProperTailIsProper(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, proper, data)
 	require.Equal(t, want.Spliced, e.Spliced)
+}
+
+// An interface hides the type of a value, so that JSONObject has to check its term.
+func TestCheckingTheTypeAgreesWithCheckingTheTerm(t *testing.T) {
+	type (
+		item struct {
+			Name string
+			Tags []Atom
+			Next *item
+		}
+		point struct {
+			_ struct{} `etf:"tuple"`
+			X int
+		}
+		user struct {
+			_ struct{} `etf:"struct=User"`
+		}
+		converted struct {
+			Day    time.Time `etf:",date"`
+			Status string    `etf:",atom"`
+			Price  string    `etf:",decimal"`
+		}
+		calendar struct {
+			At time.Time `etf:",calendar"`
+		}
+		duration struct {
+			Took time.Duration `etf:",duration"`
+		}
+		set struct {
+			IDs []int `etf:",mapset"`
+		}
+		keywords struct {
+			Item item `etf:",keyword"`
+		}
+		module struct {
+			Module Atom `etf:"__struct__"`
+		}
+	)
+	now := time.Now()
+	for _, tt := range []struct {
+		in              any
+		byType, isValid bool
+	}{
+		{&item{"a", []Atom{"b"}, &item{}}, true, true},
+		{item{Next: &item{Name: "\xff"}}, true, false},
+		{struct{ Names []string }{[]string{"a", "\xff"}}, true, false},
+		{struct{ At time.Time }{now}, true, true},
+		{struct{ Price Decimal }{"2.50"}, true, true},
+		{converted{now, "new", "2.50"}, true, true},
+		{struct{ Data []byte }{[]byte{0xff}}, false, false},
+		{struct{ Point point }{}, false, false},
+		{struct{ User user }{}, false, false},
+		{struct{ Module module }{module{"Elixir.User"}}, false, false},
+		{struct{ ByFloat map[float64]int }{map[float64]int{1.5: 1}}, false, false},
+		{struct{ Err error }{errors.New("a")}, false, false},
+		{struct{ Owner PID }{PID{Node: "a@b"}}, false, false},
+		{calendar{now}, false, false},
+		{duration{time.Second}, false, false},
+		{set{}, false, false},
+		{keywords{}, false, false},
+	} {
+		require.Equal(t, tt.byType, isAlwaysJSON(reflect.TypeOf(tt.in)), "%T", tt.in)
+		_, err := JSONObject(tt.in)
+		_, termErr := JSONObject(struct{ Value any }{tt.in})
+		require.Equal(t, tt.isValid, err == nil, "%T: %v", tt.in, err)
+		require.Equal(t, tt.isValid, termErr == nil, "%T: %v", tt.in, termErr)
+		if err != nil {
+			require.Equal(t, strings.Replace(termErr.Error(), "value.", "", 1), err.Error())
+		}
+	}
 }
