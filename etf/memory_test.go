@@ -46,3 +46,20 @@ func TestMaxMemoryLimitsDecodedValues(t *testing.T) {
 		})
 	}
 }
+
+func TestMaxMemoryStopsInAListOfSmallIntegers(t *testing.T) {
+	row := append([]byte{tagString, 0x0f, 0xa0}, make([]byte, 4000)...)
+	data := slices.Concat([]byte{tagList, 0, 0, 0, 100}, slices.Repeat(row, 100), []byte{tagNil})
+	var rows [][]int
+	require.ErrorContains(t, (&Decoder{MaxMemory: 1 << 20}).unmarshal(data, &rows), "too large")
+}
+
+func TestLargeElementsAtTheStartDoNotMultiplyTheOutput(t *testing.T) {
+	list := make([]string, 100_000)
+	for i := range sampleSize {
+		list[i] = string(make([]byte, 300))
+	}
+	data, err := Marshal(list)
+	require.NoError(t, err)
+	require.Less(t, cap(data), 2*len(data))
+}

@@ -18,12 +18,12 @@ import (
 // checkWriteBack returns an error if v, which was read from text, may have lost or misread some of it. hasMethod reports whether
 // the type has read the text itself, and so is responsible for its values.
 func checkWriteBack(text []byte, v reflect.Value, hasMethod bool) error {
-	var read, written any
 	again, err := marshalJSON(v)
-	if err == nil {
-		err = errors.Join(json.Unmarshal(text, &read), json.Unmarshal(again, &written))
+	if err != nil { // the method may need data that the JSON doesn't have, so there is nothing to compare
+		return nil
 	}
-	if err != nil {
+	var read, written any
+	if err := errors.Join(json.Unmarshal(text, &read), json.Unmarshal(again, &written)); err != nil {
 		return jsonError(v.Type(), err)
 	}
 	var diff jsonDiff
@@ -36,7 +36,7 @@ func checkWriteBack(text []byte, v reflect.Value, hasMethod bool) error {
 	}
 	if field := unsetField(v, read); field != "" {
 		return valueErrorf("the key %q is ignored, while the field %s gets no value; use etf.AsTerm if Elixir sends %v as in a call, "+
-			"or else read that key with a field or an UnmarshalJSON method", diff.ignoredKey, field, v.Type())
+			"or else add a field for that key", diff.ignoredKey, field, v.Type())
 	}
 	return nil
 }
