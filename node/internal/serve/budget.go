@@ -47,6 +47,9 @@ type streamBudget struct {
 // isPlentiful reports whether the streams use so little memory that their windows may grow.
 func (b *streamBudget) isPlentiful() bool { return b.memory.Used() < b.memory.Limit()/3 }
 
+// isAlmostUnused reports whether the streams use so little memory that a window may open fully before its consumer has proved fast.
+func (b *streamBudget) isAlmostUnused() bool { return b.memory.Used() < b.memory.Limit()/32 }
+
 // isScarce reports whether the streams use so much memory that new ones are refused.
 func (b *streamBudget) isScarce() bool { return b.memory.Used() >= b.memory.Limit()/3*2 }
 
