@@ -26,8 +26,8 @@ func (n *Node) waitForCluster(ctx context.Context) error {
 		defer cancel()
 	}
 	err := n.engine.WaitMembers(waiting, n.cfg.MinMembers)
-	if err == nil && n.cfg.MinMembers == 0 && n.cfg.MeshInterval > 0 {
-		err = n.dialUnlistedMembers(waiting)
+	if err == nil && n.cfg.MinMembers == 0 {
+		n.dialUnlistedMembers(waiting)
 	}
 	if err != nil && ctx.Err() == nil && waiting.Err() != nil {
 		level := slog.LevelWarn
@@ -43,14 +43,19 @@ func (n *Node) waitForCluster(ctx context.Context) error {
 	return nil
 }
 
+// These limit how long a hung or unreachable member can delay the start, and how many members are dialed at once.
 const (
-	memberListTime = time.Second // how long a hung peer can delay Start
-	maxWaitDials   = 64          // as many as the engine allows for one source
+	memberListTime = time.Second
+	memberDialTime = time.Second
+	maxWaitDials   = 64
 )
 
-// dialUnlistedMembers tries once to connect to each member that a peer is connected to. The mesh dials the same nodes, and shares
-// these attempts, but can't tell when it has finished. It fails only if ctx is done.
-func (n *Node) dialUnlistedMembers(ctx context.Context) error {
+// dialUnlistedMembers tries once to connect to each member that a peer is connected to, unless the mesh is turned off. The mesh dials
+// the same nodes, and shares these attempts, but can't tell when it has finished.
+func (n *Node) dialUnlistedMembers(ctx context.Context) {
+	if n.cfg.MeshInterval <= 0 {
+		return
+	}
 	var mu sync.Mutex
 	var names []etf.Atom
 	conns := slices.DeleteFunc(n.peers.Conns(), (*peers.Conn).Hidden)
@@ -65,12 +70,10 @@ func (n *Node) dialUnlistedMembers(ctx context.Context) error {
 		return name == n.name || n.engine.IsListed(string(name)) // a listed node has been tried
 	})
 	pace.Each(len(names), maxWaitDials, func(i int) {
-		_ = n.connectUnlessAlias(ctx, string(names[i])) // the engine reports failures
+		ctx, cancel := context.WithTimeout(ctx, memberDialTime)
+		defer cancel()
+		_ = n.connectUnlessAlias(ctx, string(names[i])) // the attempt goes on, and the engine reports its failure
 	})
-	if ctx.Err() != nil {
-		return fmt.Errorf("connect to the members that no topology lists: %w", context.Cause(ctx))
-	}
-	return nil
 }
 
 // membersOf returns the members that a peer is connected to, or nil if it doesn't respond.

@@ -4,7 +4,7 @@
 // the handshake; see [gonode/dist.Flags.IsMember]. An Erlang node doesn't keep those flags, so such a Go node leaves a mark on each of
 // its Erlang peers: a waiting process with the name gonode_member:NODE.
 //
-// [Members] reads the marks in Go. Programs use members.erl of package evaluate, and the Erlang library has gonode_events_peers.
+// Programs read the marks with members.erl of package evaluate, and so does [Reveal]. The Erlang library has gonode_events_peers.
 package mark
 
 import (
@@ -18,7 +18,7 @@ import (
 
 const prefix = "gonode_member:"
 
-//go:embed mark.erl syntax
+//go:embed *.erl syntax
 var programs embed.FS
 
 // Set marks the Go node self as a member on the Erlang node that call reaches. The mark lasts as long as their connection.
@@ -27,16 +27,20 @@ func Set(ctx context.Context, call evaluate.Call, self string) error {
 	return evaluate.Program{Files: programs, Name: "mark.erl"}.Run(ctx, call, inputs, nil)
 }
 
-// Members divides an Erlang node's peers into the members and the others. Its arguments are that node's results of nodes(visible),
-// nodes(hidden) and registered().
-func Members(visible, hidden, registered []string) (members, others []string) {
+// Reveal moves the Go members from an Erlang node's hidden peers to its visible ones. call must reach that node. If it fails, the lists
+// are returned as they are.
+func Reveal(ctx context.Context, call evaluate.Call, visible, hidden []string) (members, others []string, err error) {
+	var marked []string
+	if err := (evaluate.Program{Files: programs, Name: "marked.erl"}).Run(ctx, call, nil, &marked); err != nil {
+		return visible, hidden, err
+	}
 	members = slices.Clone(visible)
 	for _, name := range hidden {
-		if slices.Contains(registered, prefix+name) {
+		if slices.Contains(marked, name) {
 			members = append(members, name)
 		} else {
 			others = append(others, name)
 		}
 	}
-	return members, others
+	return members, others, nil
 }
