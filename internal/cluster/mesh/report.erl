@@ -36,15 +36,13 @@ end,
 
 %% A node in another language may be about to dial the Go node, and few of them survive a dial that
 %% crosses their own. So a new visible node is held back until it greets global, or has settled.
-Reportable = fun
-    (Sent, Quiet) when Quiet < Settling ->
-        Nodes = Members(),
-        case (Nodes -- Sent) -- nodes(hidden) of
-            [] -> Nodes;
-            New -> Nodes -- (New -- Greeted())
-        end;
-    (_Sent, _Quiet) ->
-        Members()
+%% Held and the result map such nodes to the time until which they are held back.
+HoldBack = fun(New, Held) ->
+    Until = erlang:monotonic_time(millisecond) + Settling,
+    case New -- nodes(hidden) of
+        [] -> #{};
+        Visible -> maps:from_list([{Node, maps:get(Node, Held, Until)} || Node <- Visible -- Greeted()])
+    end
 end,
 
 %% Returns the time by which the next message is due.
@@ -66,16 +64,19 @@ Wait = fun(Due, Quiet) ->
     end
 end,
 
-Report = fun Report(Sent, Due, Waited) ->
+Report = fun Report(Sent, Due, Waited, Earlier) ->
     Quiet = Wait(Due, Waited),
-    Nodes = lists:sort(Reportable(Sent, Quiet)),
-    case Nodes =:= Sent andalso erlang:monotonic_time(millisecond) < Due of
-        true -> Report(Sent, Due, Quiet);
-        false -> IsWanted() andalso Report(Nodes, Send(Nodes), Quiet)
+    All = lists:sort(Members()),
+    Held = HoldBack(All -- Sent, Earlier),
+    Now = erlang:monotonic_time(millisecond),
+    Nodes = All -- [Node || {Node, Until} <- maps:to_list(Held), Now < Until],
+    case Nodes =:= Sent andalso Now < Due of
+        true -> Report(Sent, Due, Quiet, Held);
+        false -> IsWanted() andalso Report(Nodes, Send(Nodes), Quiet, Held)
     end
 end,
 
 net_kernel:monitor_nodes(true, [{node_type, all}]),
 First = lists:sort(Members()),
-Report(First, Send(First), 0),
+Report(First, Send(First), 0, #{}),
 ok.

@@ -19,6 +19,19 @@ import (
 // settleTime is how long global may take to close a node's other connections, and a shutdown to begin.
 const settleTime = 2 * time.Second
 
+// followDepartures starts to confirm the departures of the connected Erlang nodes. Other nodes can't show that they have left. The caller
+// must hold the lock.
+func (m *Mesh) followDepartures(ctx context.Context) {
+	for name, d := range m.peers.departures {
+		if p := m.peers.find(string(name)); p != nil && p.isErlang {
+			delete(m.peers.departures, name)
+			m.tasks.Go(func() { m.confirmDeparture(ctx, p, d.from) })
+		} else if time.Since(d.at) > m.cfg.Timeout { // no dial is under way anymore
+			delete(m.peers.departures, name)
+		}
+	}
+}
+
 // confirmDeparture calls Config.Left if p, which the peer from has lost soon after it joined, has left the cluster. It returns once
 // that is decided, or either has disconnected.
 func (m *Mesh) confirmDeparture(ctx context.Context, p, from *peer) {
@@ -28,7 +41,7 @@ func (m *Mesh) confirmDeparture(ctx context.Context, p, from *peer) {
 		}
 		isSplit = m.isSplit(from)
 	}
-	ctx, cancel := context.WithTimeout(ctx, m.cfg.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, 3*m.cfg.Timeout) // for three calls
 	defer cancel()
 	if m.isAlone(ctx, p) && m.canReach(ctx, p, from) && m.isRunning(ctx, from) && m.isApart(p, from) {
 		m.cfg.Left(p.name)
@@ -65,7 +78,7 @@ func (m *Mesh) isAlone(ctx context.Context, p *peer) bool {
 
 // canReach reports whether p can reach the port of another peer.
 func (m *Mesh) canReach(ctx context.Context, p, other *peer) bool {
-	failure, err := evaluate.Reach(ctx, m.callOn(p.name), other.name, settleTime)
+	failure, err := evaluate.Reach(ctx, m.callOn(p.name), other.name, m.cfg.Timeout)
 	return err == nil && failure == evaluate.Failure{}
 }
 
