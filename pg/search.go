@@ -142,14 +142,22 @@ func (s *Scope) pollLater(node etf.Atom, lost time.Time) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.searches[node] == waiting {
-			s.query(node)
+			s.poll(node)
 		}
 	})
 	s.searches[node] = waiting
 }
 
-// introducesItself reports whether a scope that starts on n is known to contact this node. Every Go scope does, but only the
-// Go nodes that announce dist.FlagMember can be told from Erlang nodes.
+// poll queries a node again, if it is an Erlang node. Others, such as Python nodes, may log each query.
+func (s *Scope) poll(node etf.Atom) {
+	if n, _ := s.node.Peer(string(node)); n.Erlang {
+		s.query(node)
+		return
+	}
+	s.pollLater(node, s.endSearch(node)) // it may not have shown that yet
+}
+
+// introducesItself reports whether a scope that starts on n is known to contact this node. Every Go scope does.
 func (s *Scope) introducesItself(n node.Peer) bool {
 	return n.Flags.Has(dist.FlagPublished) || !s.node.PeerLacks(n.Name, dist.FlagMember)
 }

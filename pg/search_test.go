@@ -32,6 +32,24 @@ func connected(t *testing.T, n *node.Node, change ...func(*node.Config)) *node.N
 	return other
 }
 
+// greet makes n take another node for an Erlang node, by responding as global_name_server does.
+func greet(t *testing.T, n, other *node.Node) *node.Node {
+	t.Helper()
+	require.NoError(t, other.Send(t.Context(), n.Runtime().PID(), etf.Tuple{etf.Atom("gonode_greeting"), etf.List{}}))
+	synctest.Wait()
+	return other
+}
+
+func TestNodeWithoutOTPIsQueriedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.Start(t)
+		open(t, n, "pg")
+		python := connected(t, n, likeErlang)
+		synctest.Sleep(time.Minute)
+		require.EqualValues(t, 1, python.Stats().Undelivered)
+	})
+}
+
 func first(t *testing.T, s *Scope, group any) []etf.PID {
 	t.Helper()
 	for members := range s.Watch(t.Context(), group) {
@@ -114,7 +132,7 @@ func TestLateScopeIsFoundWithinItsLimit(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			n := nodetest.Start(t)
 			open(t, n, "pg")
-			erlang := connected(t, n, likeErlang)
+			erlang := greet(t, n, connected(t, n, likeErlang))
 			time.Sleep(age)
 			scope, took := awaitQuery(t, erlang)
 			require.LessOrEqual(t, took, limit, "after %v", age)
@@ -143,10 +161,10 @@ func TestOnlyNodesThatNeedItArePolled(t *testing.T) {
 				noMesh := func(c *node.Config) { c.MeshInterval = -1 }
 				n := nodetest.Start(t, tc.self, noMesh)
 				s := open(t, n, "pg")
-				other := connected(t, n, tc.other, noMesh)
+				other := greet(t, n, connected(t, n, tc.other, noMesh))
 				time.Sleep(3*time.Minute + time.Millisecond)
 				before := other.Stats().Undelivered
-				connected(t, n, likeErlang, noMesh) // a newcomer must not speed up the polls of others
+				greet(t, n, connected(t, n, likeErlang, noMesh)) // a newcomer must not speed up the polls of others
 				time.Sleep(10 * time.Second)
 				require.Equal(t, tc.polls, other.Stats().Undelivered-before)
 
@@ -165,7 +183,7 @@ func TestBusyScopeGetsOneQuery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := nodetest.Start(t)
 		s := open(t, n, "pg")
-		erlang := connected(t, n, likeErlang)
+		erlang := greet(t, n, connected(t, n, likeErlang))
 		time.Sleep(5 * time.Millisecond)
 		busy, err := erlang.Mailbox("pg")
 		require.NoError(t, err)
