@@ -90,17 +90,35 @@ func TestBriefScriptsThatFollowEachOtherAreNoCrashLoop(t *testing.T) {
 }
 
 func TestServerThatHasOnlyVisitedIsNotMissing(t *testing.T) {
-	for _, hasVisited := range []bool{true, false} {
+	for _, tt := range []struct {
+		name, application     string
+		hasVisited, isMissing bool
+	}{
+		{"billing@h", "billing", true, false},
+		{"billing@h", "billing", false, true},
+		{"canary@h", "shop", true, true}, // a replica that has lost its connections
+	} {
 		var r Membership
-		shop, billing := new(healthyNode("shop@h", runs("shop", "1"))), new(healthyNode("billing@h", runs("billing", "1")))
-		billing.Scan.Style = Server
+		shop, other := new(healthyNode("shop@h", runs("shop", "1"))), new(healthyNode(tt.name, runs(tt.application, "1")))
+		other.Scan.Style = Server
 		r.Update(now, []*Node{shop}, nil)
-		r.Update(now.Add(time.Minute), []*Node{shop, billing}, nil)
-		billing.Dropped, billing.Visited = true, hasVisited
+		r.Update(now.Add(time.Minute), []*Node{shop, other}, nil)
+		other.Dropped, other.Visited = true, tt.hasVisited
 		left := now.Add(time.Minute + 5*time.Second)
 		r.Update(left, []*Node{shop}, nil)
-		assert.Equal(t, !hasVisited, r.Gone(left)[0].Overdue)
+		assert.Equal(t, tt.isMissing, r.Gone(left)[0].Overdue, "%+v", tt)
 	}
+}
+
+func TestScriptWithTheNameOfAFormerServerIsNotMissing(t *testing.T) {
+	var r Membership
+	shop, job, script := new(healthyNode("shop@h", runs("shop", "1"))), new(healthyNode("task@h")), new(healthyNode("task@h"))
+	shop.Scan.Style, job.Scan.Style, script.Scan.Style = Server, Server, Script
+	job.Ending, job.Pulses, script.Pulses = Stopped, nil, nil
+	for i, nodes := range [][]*Node{{shop}, {shop, job}, {shop}, {shop, script}} {
+		r.Update(now.Add(time.Duration(i)*time.Minute), nodes, nil)
+	}
+	assert.Empty(t, r.Update(now.Add(4*time.Minute), []*Node{shop}, nil))
 }
 
 func TestScanJustBeforeACrashCounts(t *testing.T) {
