@@ -178,7 +178,8 @@ IO.puts("reading")
 IO.gets("")`, writeClient(t, c, "log@log@127.0.0.1", "Log")))
 	script.Prints("^slow")
 	<-ended
-	require.Less(t, yielded.Load(), int64(2000), "how far the function has run ahead of 20 items")
+	const window, itemSize = 64 << 10, 5 // bytes; the window opens fully after the first batch, but isn't extended
+	require.Less(t, yielded.Load(), int64(window/itemSize+2000), "how far the function has run ahead of 20 items")
 	enter()
 	script.Prints("reading")
 	harness.Eventually(t, "all streams are open", func() bool { return n.Stats().Services["log"].Running == 450 })
