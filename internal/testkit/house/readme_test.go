@@ -10,7 +10,8 @@ import (
 )
 
 func TestReadmeQuotesMeasuredFigures(t *testing.T) {
-	rows := regexp.MustCompile(`(?m)(\| [\d.,]+ \([\d.,–]+\) )+\|$`).FindAllString(read(t, "README.md"), -1)
+	text := strings.ReplaceAll(read(t, "README.md"), "**", "") // the better figures are bold
+	rows := regexp.MustCompile(`(?m)(\| [\d.,]+ \([\d.,–]+\) )+\|$`).FindAllString(text, -1)
 	require.NotEmpty(t, rows)
 	for _, row := range rows {
 		require.Contains(t, read(t, "docs/performance.md"), row)
