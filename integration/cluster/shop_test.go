@@ -65,9 +65,14 @@ func allowPartitions(o *beam.Options) {
 	o.Args = []string{"-kernel", "prevent_overlapping_partitions", "false"}
 }
 
+// asScript keeps a node in its start command, as `mix run` does.
+func asScript(o *beam.Options) {
+	o.Args = append(o.Args, "-eval", "gonode_test:main(), timer:sleep(infinity).")
+}
+
 // start starts a node that runs the application, and connects it to the other Erlang nodes.
-func (s *shop) start(name string) {
-	b := s.cluster.Beam(name, allowPartitions)
+func (s *shop) start(name string, options ...func(*beam.Options)) {
+	b := s.cluster.Beam(name, append([]func(*beam.Options){allowPartitions}, options...)...)
 	harness.Eval(s.t, b, "ok", `ok = application:load({application, shop, [{vsn, "1"}]}), application:start(shop)`)
 	for _, other := range s.nodes {
 		select {
@@ -221,7 +226,7 @@ func (s *shop) patientCallers() {
 // visitorsAndDrainingNode runs a job and a shell that end with halt, and replaces a node in the way that Kubernetes and
 // libcluster do. None of that may cause a problem.
 func (s *shop) visitorsAndDrainingNode() {
-	s.start("backfill")
+	s.start("backfill", asScript)
 	s.awaitScan("backfill")
 	shell := s.cluster.Beam("remsh", allowPartitions)
 	harness.EvalWithin(s.t, shell, "true", "net_kernel:connect_node('shop2@127.0.0.1')")
