@@ -109,7 +109,8 @@ func TestNodeThatHasOnlyVisitedIsReportedDown(t *testing.T) {
 		}
 		visit(caller, "gen_server:call({cluster_events, 'go1@127.0.0.1'}, members), gen_server:call({cluster_events, 'go2@127.0.0.1'}, members)")
 		visit(visitor, "ok")
-		harness.EvalWithin(t, visitor, "[]", "nodes(connected)")
+		// A message that was still on its way can connect the visitor to the seed again, which would make it a member.
+		harness.EvalWithin(t, visitor, "[]", "disconnect_node('%s'), nodes(connected)", seed.Name())
 		harness.Eval(t, caller, "2", "length(nodes(connected))")
 
 		joinThrough(t, seed, visitor)
