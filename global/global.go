@@ -31,7 +31,7 @@ var ErrNoNodes = errors.New("no Erlang node is connected")
 // set, the Erlang nodes need permission to call global:resolve_it.
 func Register(ctx context.Context, n *node.Node, name any, pid etf.PID) error {
 	if err := register(ctx, n, name, pid); err != nil {
-		// The error may be that of the last of several calls.
+		// Registering takes several calls, and an earlier one may have run, so no error is safe to retry.
 		return retry.Revoke(fmt.Errorf("register %s in global: %w", etf.FormatLimit(name, 100), err))
 	}
 	return nil
