@@ -354,3 +354,22 @@ func TestTotalsIncludeClosedConnections(t *testing.T) {
 		}
 	})
 }
+
+// totalsAtDown reads the totals while a connection that has ended is still being reported as down.
+type totalsAtDown struct {
+	*node
+	seen chan peers.Totals
+}
+
+func (n totalsAtDown) Down(*peers.Conn, error) { n.seen <- n.Totals() }
+
+func TestTotalsCountClosingConnectionOnce(t *testing.T) {
+	onNetwork(t, func(t *testing.T, w *network) {
+		seen := make(chan peers.Totals, 1)
+		a := w.start("a@h", func(cfg *peers.Config) { cfg.Processes = totalsAtDown{cfg.Processes.(*node), seen} })
+		w.start("b@h")
+		require.NoError(t, a.connect("b@h").Post(a.message("b@h", "news")))
+		a.Disconnect("b@h")
+		require.EqualValues(t, 1, (<-seen).SignalsOut)
+	})
+}
