@@ -40,7 +40,7 @@ func TestParseHookSpec(t *testing.T) {
 		require.NoError(t, err, c.spec)
 		require.Equal(t, Hook{
 			Name: c.name, Events: c.events, Command: c.command, URL: c.url, Timeout: DefaultTimeout, Concurrency: 1,
-			Queue: DefaultQueue, Retries: DefaultRetries,
+			Queue: DefaultQueue,
 		}, h, c.spec)
 	}
 }

@@ -63,13 +63,13 @@ func runOverHTTP2(t *testing.T, ctx context.Context, h Hook, handler http.Handle
 
 func TestWebhookAbandonsDeadConnection(t *testing.T) {
 	for name, c := range map[string]struct {
-		hook  Hook
-		pause time.Duration // between the death of the connection and the event
+		hook    Hook
+		pause   time.Duration // between the death of the connection and the event
+		retries uint64        // at most
 	}{
-		"the default":                     {},
-		"a single retry":                  {hook: Hook{Retries: 1}},
-		"a short timeout":                 {hook: Hook{Timeout: 100 * time.Millisecond}},
-		"no retries, but time for a ping": {hook: Hook{Retries: -1}, pause: 20 * time.Second},
+		"the default":     {retries: 1},
+		"a short timeout": {hook: Hook{Timeout: 100 * time.Millisecond}, retries: 1},
+		"time for a ping": {pause: 20 * time.Second, retries: 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -82,7 +82,9 @@ func TestWebhookAbandonsDeadConnection(t *testing.T) {
 				time.Sleep(c.pause)
 				r.hub.Publish(events.NodeDown{Node: "a@h"})
 				time.Sleep(5 * time.Minute)
-				require.EqualValues(t, 2, r.finish(t)[0].OK, r.log.String())
+				stats := r.finish(t)[0]
+				require.EqualValues(t, 2, stats.OK, r.log.String())
+				require.LessOrEqual(t, stats.Retries, c.retries)
 			})
 		})
 	}

@@ -17,6 +17,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -72,18 +73,33 @@ func TestWebhookPostsSignedEvent(t *testing.T) {
 }
 
 func TestWebhookNamesProxyThatRefuses(t *testing.T) {
-	proxy := httptest.NewServer(&receiver{codes: []int{http.StatusForbidden}})
-	defer proxy.Close()
 	for address, want := range map[string]string{
 		"https://hook.test": "the HTTP proxy returned 403 Forbidden",
 		"http://hook.test":  "the webhook or the HTTP proxy returned 403 Forbidden",
 	} {
-		r := runHooks(t, t.Context(), Hook{URL: address, Retries: -1})
-		r.hooks[0].client.Transport.(*http.Transport).Proxy = func(*http.Request) (*url.URL, error) { return url.Parse(proxy.URL) }
-		r.hub.Publish(events.NodeUp{Node: "a@h"})
-		require.EqualValues(t, 1, r.finish(t)[0].Failed)
-		require.Contains(t, r.log.String(), `"`+want)
+		synctest.Test(t, func(t *testing.T) {
+			network := make(pipes)
+			proxy := &http.Server{Handler: &receiver{codes: []int{http.StatusForbidden}}}
+			go proxy.Serve(network) // exits when the proxy is closed
+			defer proxy.Close()
+			log := logOfFailedPost(t, address, func(transport *http.Transport) {
+				transport.Proxy = http.ProxyURL(&url.URL{Scheme: "http", Host: "proxy.test"})
+				transport.DialContext = network.dial
+			})
+			require.Contains(t, log, `"`+want)
+		})
 	}
+}
+
+// logOfFailedPost sends an event to a webhook that must fail, and returns the log. It runs in a synctest bubble.
+func logOfFailedPost(t *testing.T, address string, configure func(*http.Transport)) string {
+	t.Helper()
+	r := runHooks(t, t.Context(), Hook{URL: address})
+	configure(r.hooks[0].client.Transport.(*http.Transport))
+	r.hub.Publish(events.NodeUp{Node: "a@h"})
+	time.Sleep(time.Minute) // for the retries
+	require.EqualValues(t, 1, r.finish(t)[0].Failed)
+	return r.log.String()
 }
 
 // The expected signature comes from openssl dgst -sha256 -hmac.
@@ -114,11 +130,16 @@ func TestWebhookDoesNotRetryPermanentFailure(t *testing.T) {
 }
 
 func TestWebhookConnectionErrorOmitsPath(t *testing.T) {
-	r := runHooks(t, t.Context(), Hook{URL: "http://127.0.0.1:1/secret-path", Retries: -1})
-	r.hub.Publish(events.NodeUp{Node: "a@h"})
-	require.EqualValues(t, 1, r.finish(t)[0].Failed)
-	require.Contains(t, r.log.String(), "refused")
-	require.NotContains(t, r.log.String(), "secret-path")
+	synctest.Test(t, func(t *testing.T) {
+		log := logOfFailedPost(t, "http://hook.test/secret-path", func(transport *http.Transport) {
+			transport.Proxy = nil
+			transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
+				return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
+			}
+		})
+		require.Contains(t, log, "refused")
+		require.NotContains(t, log, "secret-path")
+	})
 }
 
 // pipes is a listener based on net.Pipe, for servers in a synctest bubble.
@@ -227,10 +248,11 @@ func TestWebhookTimesOutIfReceiverDoesNotRespond(t *testing.T) {
 			_, _ = io.Copy(io.Discard, r.Body) // otherwise the server doesn't notice that the client has disconnected
 			<-r.Context().Done()
 		}),
-			Hook{Timeout: 3 * time.Second, Retries: 1})
+			Hook{Timeout: 3 * time.Second})
 		require.EqualValues(t, 1, st.TimedOut)
-		require.EqualValues(t, 1, st.Retries)
-		require.InDelta(t, 6500*time.Millisecond, time.Since(begin), float64(200*time.Millisecond))
+		require.EqualValues(t, 4, st.Retries)
+		const pauses = 7500 * time.Millisecond // with 20 % jitter
+		require.InDelta(t, 5*3*time.Second+pauses, time.Since(begin), float64(pauses/5))
 	})
 }
 
@@ -315,18 +337,15 @@ func TestRetriesOfProblemsEnd(t *testing.T) {
 	}
 }
 
-func TestMoreRetriesNeverGiveUpSooner(t *testing.T) {
-	for _, retries := range []int{4, 5, 10, 40} {
-		synctest.Test(t, func(t *testing.T) {
-			s := &receiver{codes: []int{500}}
-			runInBubble(t, s, Hook{Events: Filter{"problem"}, Retries: retries}, func(r *fixture) {
-				r.hub.Publish(problem("problem", "1", "bad"))
-				time.Sleep(time.Hour)
-			})
-			require.Greater(t, len(s.times), retries)
-			require.GreaterOrEqual(t, s.times[len(s.times)-1].Sub(s.times[0]), problemTime, retries)
+func TestProblemIsRetriedForFiveMinutes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &receiver{codes: []int{500}}
+		runInBubble(t, s, Hook{Events: Filter{"problem"}}, func(r *fixture) {
+			r.hub.Publish(problem("problem", "1", "bad"))
+			time.Sleep(time.Hour)
 		})
-	}
+		require.GreaterOrEqual(t, s.times[len(s.times)-1].Sub(s.times[0]), 5*time.Minute)
+	})
 }
 
 func TestHookCanSelectOnlyBadProblems(t *testing.T) {
