@@ -19,11 +19,10 @@ const Namespace = "Gonode"
 var files embed.FS
 
 var (
-	alias       = regexp.MustCompile(`(?m)^  alias ` + Namespace + `\.(\w+)$`)
-	doc         = regexp.MustCompile(`(?m)^  @(doc|typedoc) ("""\n(?s:.*?)\n  """|".*")\n`)
-	moduleDoc   = regexp.MustCompile(`(?m)^  @moduledoc ("""\n(?s:.*?)\n  """|".*")$`)
-	quoteIndent = regexp.MustCompile(`(?m)^    `)
-	wordStart   = regexp.MustCompile(`\B[A-Z]`)
+	alias     = regexp.MustCompile(`(?m)^  alias ` + Namespace + `\.(\w+)$`)
+	doc       = regexp.MustCompile(`(?m)^  @(doc|typedoc) ("""\n(?s:.*?)\n  """|".*")\n`)
+	moduleDoc = regexp.MustCompile(`(?m)^  @moduledoc ("""\n(?s:.*?)\n  """|".*")$`)
+	wordStart = regexp.MustCompile(`\B[A-Z]`)
 )
 
 // Copy returns the source of the named modules, such as Transport, and of all modules that they use. The copies have no
@@ -48,12 +47,16 @@ func Copy(parent string, modules ...string) string {
 	return strings.Join(sources, "\n")
 }
 
-// Quoted returns the code that a private function of Gonode.Service quotes, indented as the body of a module. It panics if
-// there is no such function.
-func Quoted(function string) string {
-	quote := regexp.MustCompile(`(?ms)^  defp ` + function + ` do\n    quote do\n(.*?)^    end$`)
-	code := quote.FindStringSubmatch(read("Service"))[1]
-	return quoteIndent.ReplaceAllString(code, "")
+// Section returns the lines of Gonode.Service between the comments "# BEGIN name" and "# END name", indented as the body of a
+// module. It panics if there is no such section.
+func Section(name string) string {
+	_, rest, hasBegin := strings.Cut(read("Service"), "# BEGIN "+name+"\n")
+	code, _, hasEnd := strings.Cut(rest, "# END "+name+"\n")
+	if !hasBegin || !hasEnd {
+		panic("Gonode.Service has no section " + name)
+	}
+	code, indent, _ := strings.CutLast(code, "\n") // the last line is the indentation of END
+	return strings.ReplaceAll("\n"+code, "\n"+indent, "\n  ")[1:] + "\n"
 }
 
 // read returns the source of a module. It panics if the library has no such module.

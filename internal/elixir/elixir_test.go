@@ -21,3 +21,8 @@ func TestCopyIsSelfContained(t *testing.T) {
 func TestCopyLeavesOutUnusedModules(t *testing.T) {
 	require.NotContains(t, Copy("Shop.Stock", "Transport"), "StreamProcess")
 }
+
+func TestSectionIsIndentedAsModuleBody(t *testing.T) {
+	require.Regexp(t, `(?s)^  @moduledoc """\n  Raised .*\n\n  defexception [^\n]*\n$`, Section("shutdown_error"))
+	require.PanicsWithValue(t, "Gonode.Service has no section shutdown", func() { Section("shutdown") })
+}

@@ -36,18 +36,18 @@ func selfContained(s *contract.Service, o Options, c *child) string {
 	}
 	b.WriteString("\n  alias __MODULE__.Gonode\n\n" + attributes(s, o, c) + body(s))
 	if !hasFunction(s, "with_timeout") {
-		b.WriteString("\n" + elixir.Quoted("with_timeout"))
+		b.WriteString("\n" + elixir.Section("with_timeout"))
 	}
 	if returnsStreams(s) && !hasFunction(s, "open_stream") {
-		b.WriteString("\n" + elixir.Quoted("open_stream"))
+		b.WriteString("\n" + elixir.Section("open_stream"))
 	}
 	if c != nil {
-		b.WriteString("\n" + elixir.Quoted("child_api") + "\n  @doc false\n  def __client__, do: @client\n")
+		b.WriteString("\n" + elixir.Section("child_api") + "\n  @doc false\n  def __client__, do: @client\n")
 	}
 	b.WriteString("end\n\n")
 
 	if returnsStreams(s) {
-		b.WriteString("defmodule " + o.Module + ".ShutdownError do\n" + elixir.Quoted("shutdown_error") + "end\n\n")
+		b.WriteString("defmodule " + o.Module + ".ShutdownError do\n" + elixir.Section("shutdown_error") + "end\n\n")
 	}
 	b.WriteString(library(s, o))
 	if c != nil {
