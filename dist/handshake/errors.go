@@ -139,8 +139,7 @@ func (s *session) failIO(err error, hangup string) {
 		s.fail(dist.ErrClosed, nil, "")
 	case s.checked && peerHungUp:
 		s.fail(ErrCookie, nil, "the peer closed the connection: "+s.peer+otherCookie)
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.ErrClosedPipe),
-		syserr.Is(err, syscall.ECONNRESET, syscall.EPIPE):
+	case syserr.IsClosedByPeer(err), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.ErrClosedPipe):
 		s.fail(ErrHangup, nil, hangup)
 	default:
 		s.fail(nil, err, "")

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"syscall"
 
 	"ergo.services/ergo/gen"
@@ -150,9 +151,11 @@ func distCode(err error) int {
 	if errors.Is(err, handshake.ErrTimeout) {
 		return ExitTimeout
 	}
-	if syserr.Is(err, handshake.ErrCookie, handshake.ErrFlags, handshake.ErrNotAllowed, handshake.ErrNok, handshake.ErrAlive,
-		handshake.ErrName, handshake.ErrHangup,
-		handshake.ErrOldVersion, handshake.ErrTLS, handshake.ErrCertificate, handshake.ErrBusy) {
+	refusals := []error{
+		handshake.ErrCookie, handshake.ErrFlags, handshake.ErrNotAllowed, handshake.ErrNok, handshake.ErrAlive, handshake.ErrName,
+		handshake.ErrHangup, handshake.ErrOldVersion, handshake.ErrTLS, handshake.ErrCertificate, handshake.ErrBusy,
+	}
+	if slices.ContainsFunc(refusals, func(kind error) bool { return errors.Is(err, kind) }) {
 		return ExitRefused
 	}
 	return ExitOK

@@ -116,7 +116,10 @@ func mayRunWithoutEPMD(err error) bool {
 
 // hasUnknownCause reports whether a connection has failed without any explanation from the other side.
 func hasUnknownCause(err error, stage node.Stage) bool {
-	return stage == node.StageConnect || isTimeout(err) || syserr.Is(err, handshake.ErrTimeout, handshake.ErrHangup)
+	if stage == node.StageConnect || isTimeout(err) {
+		return true
+	}
+	return errors.Is(err, handshake.ErrTimeout) || errors.Is(err, handshake.ErrHangup)
 }
 
 // withoutEPMD returns a sentence that explains how the running command can connect to a node that doesn't use epmd.

@@ -142,7 +142,7 @@ func probeHolder(ctx context.Context, cfg node.Config, address string, announce 
 		n, err = node.Start(ctx, visitor)
 	}
 	switch {
-	case syserr.Is(err, syscall.ECONNREFUSED, handshake.ErrHangup):
+	case syserr.Is(err, syscall.ECONNREFUSED), errors.Is(err, handshake.ErrHangup):
 		return holderClosing
 	case err != nil:
 		return holderRunning

@@ -6,6 +6,7 @@ package syserr
 
 import (
 	"errors"
+	"io"
 	"net"
 	"runtime"
 	"slices"
@@ -13,23 +14,29 @@ import (
 	"syscall"
 )
 
-// Is reports whether err matches one of the targets, like errors.Is. A target such as syscall.ECONNREFUSED also matches
+// Is reports whether err is one of the given errors, like errors.Is. A code such as syscall.ECONNREFUSED also matches
 // the errors that Windows returns in the same situation. syscall.EMFILE also matches a DNS lookup that has failed for that
 // reason, although a *net.DNSError keeps only the text of its cause.
-func Is(err error, targets ...error) bool { return is(runtime.GOOS, err, targets) }
+func Is(err error, codes ...syscall.Errno) bool {
+	return slices.ContainsFunc(codes, func(code syscall.Errno) bool { return is(runtime.GOOS, err, code) })
+}
 
-func is(goos string, err error, targets []error) bool {
-	matches := func(code syscall.Errno) bool { return errors.Is(err, code) }
-	return slices.ContainsFunc(targets, func(target error) bool {
-		if errors.Is(err, target) {
-			return true
-		}
-		if lookup, ok := errors.AsType[*net.DNSError](err); ok && target == syscall.EMFILE {
-			return strings.HasSuffix(lookup.Err, target.Error())
-		}
-		code, isCode := target.(syscall.Errno)
-		return goos == "windows" && isCode && slices.ContainsFunc(windowsCodes[code], matches)
-	})
+// IsClosedByPeer reports whether a read or a write has failed because the other end has closed or reset the connection.
+func IsClosedByPeer(err error) bool {
+	return errors.Is(err, io.EOF) || Is(err, syscall.ECONNRESET, syscall.EPIPE)
+}
+
+func is(goos string, err error, code syscall.Errno) bool {
+	if errors.Is(err, code) {
+		return true
+	}
+	if lookup, ok := errors.AsType[*net.DNSError](err); ok && code == syscall.EMFILE {
+		return strings.HasSuffix(lookup.Err, code.Error())
+	}
+	if goos != "windows" {
+		return false
+	}
+	return slices.ContainsFunc(windowsCodes[code], func(windowsCode syscall.Errno) bool { return errors.Is(err, windowsCode) })
 }
 
 // windowsCodes lists the Windows errors for each POSIX error that sockets and pipes return. Winsock's codes start at

@@ -12,22 +12,30 @@ import (
 
 func TestIs(t *testing.T) {
 	for _, c := range []struct {
-		goos    string
-		err     error
-		targets []error
-		want    bool
+		goos string
+		err  error
+		code syscall.Errno
+		want bool
 	}{
-		{"linux", syscall.EPIPE, []error{io.EOF, syscall.EPIPE}, true},
-		{"linux", io.EOF, []error{io.EOF, syscall.EPIPE}, true},
-		{"linux", syscall.Errno(109), []error{syscall.EPIPE}, false}, // 109 means something else on Linux
-		{"windows", syscall.Errno(109), []error{io.EOF, syscall.EPIPE}, true},
-		{"windows", syscall.EPIPE, []error{syscall.EPIPE}, true},
-		{"windows", syscall.Errno(10053), []error{syscall.ECONNRESET}, true},
-		{"windows", syscall.Errno(10061), []error{syscall.ECONNREFUSED}, true},
-		{"windows", syscall.Errno(10061), []error{syscall.ECONNRESET}, false},
-		{"windows", nil, []error{syscall.ECONNRESET}, false},
+		{"linux", syscall.EPIPE, syscall.EPIPE, true},
+		{"linux", io.EOF, syscall.EPIPE, false},
+		{"linux", syscall.Errno(109), syscall.EPIPE, false}, // 109 means something else on Linux
+		{"windows", syscall.Errno(109), syscall.EPIPE, true},
+		{"windows", syscall.EPIPE, syscall.EPIPE, true},
+		{"windows", syscall.Errno(10053), syscall.ECONNRESET, true},
+		{"windows", syscall.Errno(10061), syscall.ECONNREFUSED, true},
+		{"windows", syscall.Errno(10061), syscall.ECONNRESET, false},
+		{"windows", nil, syscall.ECONNRESET, false},
 	} {
-		require.Equal(t, c.want, is(c.goos, os.NewSyscallError("call", c.err), c.targets), "%+v", c)
+		require.Equal(t, c.want, is(c.goos, os.NewSyscallError("call", c.err), c.code), "%+v", c)
+	}
+}
+
+func TestIsClosedByPeer(t *testing.T) {
+	for err, want := range map[error]bool{
+		io.EOF: true, syscall.ECONNRESET: true, syscall.EPIPE: true, net.ErrClosed: false, syscall.ETIMEDOUT: false,
+	} {
+		require.Equal(t, want, IsClosedByPeer(&net.OpError{Op: "read", Err: err}), err)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"slices"
-	"syscall"
 	"time"
 
 	"ergo.services/ergo/gen"
@@ -219,7 +218,7 @@ func (p *Peer) hasNameConflict() bool {
 	if p.past.Connects == 0 {
 		return p.peers.cfg.Yield
 	}
-	return syserr.Is(p.past.Err, io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE)
+	return syserr.IsClosedByPeer(p.past.Err) || errors.Is(p.past.Err, io.ErrUnexpectedEOF)
 }
 
 // inboundWait limits how long an attempt waits for an inbound handshake from the same peer. Handshakes normally take

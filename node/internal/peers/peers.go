@@ -16,12 +16,10 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"io"
 	"log/slog"
 	"maps"
 	"net"
 	"sync"
-	"syscall"
 	"time"
 
 	"ergo.services/ergo/gen"
@@ -275,7 +273,8 @@ func (ps *Peers) run(c *Conn, wire *dist.Conn) {
 	})
 	details := []any{"reason", string(dist.Reason(err))}
 	// Omit errors that the reason already describes.
-	if !syserr.Is(err, io.EOF, syscall.ECONNRESET, syscall.EPIPE, dist.ErrDisconnect, ErrStopping) {
+	closedHere := errors.Is(err, dist.ErrDisconnect) || errors.Is(err, ErrStopping)
+	if !closedHere && !syserr.IsClosedByPeer(err) {
 		details = append(details, "error", err)
 	}
 	ps.logChange(c, "node down", details...)

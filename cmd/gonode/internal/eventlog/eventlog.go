@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"syscall"
 	"time"
 
 	"gonode/dist"
@@ -125,7 +123,7 @@ func (p *Printer) printAll(sub *events.Subscription, enough func(eventjson.Event
 
 // isOrdinaryClose reports whether one of the nodes has closed the connection, so that the error adds nothing to the reason.
 func isOrdinaryClose(down events.NodeDown) bool {
-	return down.Reason == etf.Atom("shutdown") || syserr.Is(down.Err, io.EOF, syscall.ECONNRESET, syscall.EPIPE, dist.ErrDisconnect)
+	return down.Reason == etf.Atom("shutdown") || syserr.IsClosedByPeer(down.Err) || errors.Is(down.Err, dist.ErrDisconnect)
 }
 
 // Follow prints n's events from sub until ctx is done, writing fails, or the optional callback returns true. It then
