@@ -105,12 +105,14 @@ func TestNodeThatHasOnlyVisitedIsReportedDown(t *testing.T) {
 		visit := func(b *beam.Node, work string) {
 			joinThrough(t, seed, b)
 			harness.EvalWithin(t, b, "3", "length(nodes(connected))")
+			// While the two globals are still exchanging their names, their messages would connect the nodes again.
+			harness.EvalWithin(t, b, "[{ok,[]},{ok,[]}]",
+				"erpc:multicall([node(), '%s'], fun() -> global:sync(), ets:tab2list(global_locks) end)", seed.Name())
 			harness.Eval(t, b, "true", "%s, disconnect_node('%s')", work, seed.Name())
 		}
 		visit(caller, "gen_server:call({cluster_events, 'go1@127.0.0.1'}, members), gen_server:call({cluster_events, 'go2@127.0.0.1'}, members)")
 		visit(visitor, "ok")
-		// A message that was still on its way can connect the visitor to the seed again, which would make it a member.
-		harness.EvalWithin(t, visitor, "[]", "disconnect_node('%s'), nodes(connected)", seed.Name())
+		harness.EvalWithin(t, visitor, "[]", "nodes(connected)")
 		harness.Eval(t, caller, "2", "length(nodes(connected))")
 
 		joinThrough(t, seed, visitor)
@@ -118,13 +120,15 @@ func TestNodeThatHasOnlyVisitedIsReportedDown(t *testing.T) {
 	})
 }
 
-// A visible Go node stands in for a node in another language, because it doesn't greet global either.
+// foreignStandIn is a GoNode option for a node that, like one in another language, is visible and doesn't greet global.
+func foreignStandIn(cfg *node.Config) { cfg.Flags, cfg.MeshInterval = dist.Visible, -1 }
+
 func TestForeignNodeIsNotDialedAtOnce(t *testing.T) {
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		seed, erlang := c.Beam("seed"), c.Beam("erlang")
 		g := c.GoNode("go", seededWith(seed, time.Hour))
 		awaitWatchers(t, seed, 1)
-		foreign := c.GoNode("foreign", func(cfg *node.Config) { cfg.Flags, cfg.MeshInterval = dist.Visible, -1 })
+		foreign := c.GoNode("foreign", foreignStandIn)
 		began := time.Now()
 		require.NoError(t, foreign.Connect(harness.Context(t), seed.Name()))
 		joinThrough(t, seed, erlang)
@@ -134,5 +138,21 @@ func TestForeignNodeIsNotDialedAtOnce(t *testing.T) {
 				require.GreaterOrEqual(t, peer.Since.Sub(began), time.Second, fmt.Sprint(g.Nodes()))
 			}
 		}
+	})
+}
+
+func TestForeignNodeIsFoundWhileHiddenNodesComeAndGo(t *testing.T) {
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
+		seed := c.Beam("seed")
+		g := c.GoNode("go", seededWith(seed, time.Hour))
+		awaitWatchers(t, seed, 1)
+		foreign, tool := c.GoNode("foreign", foreignStandIn), c.GoNode("tool", func(cfg *node.Config) { cfg.Hidden = true })
+		harness.Connect(t, foreign, seed)
+		harness.Eventually(t, "the foreign node is found", func() bool {
+			harness.Connect(t, tool, seed)
+			tool.Disconnect(seed.Name())
+			_, isFound := g.Peer(foreign.Name())
+			return isFound
+		})
 	})
 }
