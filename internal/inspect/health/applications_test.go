@@ -88,6 +88,14 @@ func TestJobThatWorksInItsStartDoesNotPage(t *testing.T) {
 	}
 }
 
+func TestReplicaThatIsStuckInItsStartIsNoJob(t *testing.T) {
+	var r Membership
+	running, stuck := healthyNode("shop1@h", runs("shop", "1")), healthyNode("shop2@h", starts("shop"), aged(5*time.Minute))
+	r.Update(now.Add(-time.Hour), []*Node{&running}, nil)
+	r.Update(now.Add(-5*time.Minute), []*Node{&running, &stuck}, nil)
+	require.False(t, r.IsTemporary(stuck.Name, now))
+}
+
 func TestStoppedMnesiaIsReportedOnMembersOfDatabase(t *testing.T) {
 	member := func(application, running string) Node {
 		return databaseMember("a@h", application, running, "a@h b@h", "")
