@@ -72,7 +72,8 @@ func (n *Node) dialUnlistedMembers(ctx context.Context) {
 	pace.Each(len(names), maxWaitDials, func(i int) {
 		ctx, cancel := context.WithTimeout(ctx, memberDialTime)
 		defer cancel()
-		_ = n.connectUnlessAlias(ctx, string(names[i])) // the attempt goes on, and the engine reports its failure
+		name := string(names[i])
+		_ = n.connectUnlessAlias(ctx, name, n.engine.MayBeAlias(name)) // the attempt goes on, and the engine reports its failure
 	})
 }
 

@@ -57,6 +57,24 @@ func (l *listing) hasWant(source, listed string) bool {
 	return slices.ContainsFunc(l.wants, func(w want) bool { return w.Source == source && w.Listed == listed })
 }
 
+// isAnnounced reports whether a source has received a heartbeat from the node.
+func (l *listing) isAnnounced() bool {
+	return slices.ContainsFunc(l.wants, func(w want) bool { return w.Announced })
+}
+
+// basenames returns the basename patterns of the sources that provide an address.
+func (l *listing) basenames() (patterns []string) {
+	for _, w := range l.wants {
+		if w.Address != "" {
+			patterns = append(patterns, w.basename)
+		}
+	}
+	return patterns
+}
+
+// isGuess reports whether a source knows only the node's address, and has guessed its name.
+func (l *listing) isGuess() bool { return slices.ContainsFunc(l.basenames(), strategy.IsPattern) }
+
 // want adds w to t.wants.
 func (t *target) want(w want) {
 	t.wants = append(t.wants, w)
