@@ -13,13 +13,13 @@ import (
 // listing is the part of a target that tells which sources list it.
 type listing struct {
 	// wants has an entry for each name under which a source lists the node. Each belongs to a source in core.sources, and
-	// those of the mesh come last; see sort.
+	// the authoritative ones come first; see sort.
 	wants []want
 
 	named         bool      // a source has listed the node, and not just because it is registered with epmd, as shells are too
 	byHost        bool      // a source has listed the node with strategy.BasisHost or BasisPattern
 	added         time.Time // when a source with Form last began to list the node
-	unwantedSince time.Time // when the last non-mesh source dropped the node; zero if one lists it, or none ever did
+	unwantedSince time.Time // when the last authoritative source dropped the node; zero if one lists it, or none ever did
 }
 
 // A want is a [discovery.Want] with the state that only the engine needs.
@@ -32,6 +32,9 @@ type want struct {
 	inherited     bool   // the source has been restarted, and hasn't listed the node since
 }
 
+// isCurrent reports whether w is in the latest result of its source.
+func (w want) isCurrent() bool { return !w.Missing }
+
 // wantOf returns the Want for n, a node that s lists. name is the node's real name, which may differ from n.Name.
 func wantOf(s *source, name string, n strategy.Node) want {
 	w := want{Source: s.Name, Origin: n.Origin, Address: n.Address, basename: n.Basename}
@@ -42,10 +45,7 @@ func wantOf(s *source, name string, n strategy.Node) want {
 	return w.under(n.Name)
 }
 
-// configured reports whether a source other than the mesh lists the node.
-func (l *listing) configured() bool { return len(l.wants) > 0 && l.wants[0].Source != discovery.Mesh }
-
-// isDropped reports whether a source other than the mesh has listed the node, and none does now.
+// isDropped reports whether an authoritative source has listed the node, and none does now.
 func (l *listing) isDropped() bool { return !l.configured() && !l.unwantedSince.IsZero() }
 
 func (l *listing) isListedBy(source string) bool {
@@ -143,12 +143,12 @@ func (l *listing) dropped(now time.Time) { l.unwantedSince = now }
 
 func (l *listing) listedAnew() { l.unwantedSince = time.Time{} }
 
-// sort sorts the wants by source name, with the mesh last. Within a source, the wants in its latest result come first, and
-// among those, the one with the node's real name.
+// sort sorts the wants by source name, with the authoritative ones first. Within a source, the wants in its latest result come
+// first, and among those, the one with the node's real name.
 func (l *listing) sort() {
 	slices.SortFunc(l.wants, func(a, b want) int {
 		return cmp.Or(
-			falseFirst(a.Source == discovery.Mesh, b.Source == discovery.Mesh),
+			authoritativeFirst(a, b),
 			strings.Compare(a.Source, b.Source),
 			falseFirst(a.Missing, b.Missing),
 			strings.Compare(a.Listed, b.Listed),
