@@ -10,7 +10,6 @@ import (
 
 func ExampleStrategy() {
 	s := &dns.Strategy{
-		Self:    "app@10.0.0.1",
 		Queries: []dns.Query{{Name: "app.example.org", Type: dns.TypeA}},
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -39,7 +38,6 @@ func ExampleKubernetes() {
 		fmt.Println(err)
 		return
 	}
-	s.Self = "app@app-0.app.prod.svc.cluster.local"
 	fmt.Println(s, s.Queries[0].Name, s.Check())
 
 	_, err = dns.Kubernetes{}.DNS()

@@ -59,7 +59,7 @@ type Kubernetes struct {
 }
 
 // DNS returns the kubernetes-dns strategy, for nodes that are named after their pod's IP address, such as
-// basename@10.1.2.3. Set the strategy's other fields, such as Self, before running it. If k is invalid, the
+// basename@10.1.2.3. Set the strategy's other fields, such as Interval, before running it. If k is invalid, the
 // error joins a *[strategy.FieldError] for each invalid field.
 func (k Kubernetes) DNS() (*Strategy, error) {
 	const preset = "kubernetes-dns"
@@ -86,7 +86,7 @@ func (k Kubernetes) isInPod() bool { return k.read(namespaceFile) != "" || k.sea
 
 // SRV returns the kubernetes-dns-srv strategy, for nodes that are named after their pod's host name, as in a
 // StatefulSet: basename@app-0.service.namespace.svc.cluster.local. Set the strategy's other fields, such as
-// Self, before running it. If k is invalid, the error joins a *[strategy.FieldError] for each invalid field.
+// Interval, before running it. If k is invalid, the error joins a *[strategy.FieldError] for each invalid field.
 func (k Kubernetes) SRV() (*Strategy, error) {
 	return k.strategy("kubernetes-dns-srv", Query{Type: TypeSRV, UsePort: k.UsePort})
 }
