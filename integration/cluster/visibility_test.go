@@ -19,6 +19,13 @@ import (
 // marks is an expression for the names of the marks that Go members have left on a node.
 const marks = `lists:sort([Name || Name <- registered(), lists:prefix("gonode_member:", atom_to_list(Name))])`
 
+// debugTo is a GoNode option that writes all messages to log.
+func debugTo(log *harness.SyncBuffer) func(*node.Config) {
+	return func(cfg *node.Config) {
+		cfg.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	}
+}
+
 func TestOnlyVisibleGoNodeIsInNodesAndOnlyHiddenOneIsNoMember(t *testing.T) {
 	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		seed, member := c.Beam("seed"), c.Beam("member")
@@ -76,10 +83,7 @@ func TestPeerAtItsProcessLimitIsMarkedOnceItHasRoom(t *testing.T) {
 	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
 		b := c.Beam("b", func(o *beam.Options) { o.Args = append(o.Args, "+P", "1024") })
 		var log harness.SyncBuffer
-		g := c.GoNode("go", func(cfg *node.Config) {
-			cfg.MeshInterval = -1
-			cfg.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-		})
+		g := c.GoNode("go", func(cfg *node.Config) { cfg.MeshInterval = -1 }, debugTo(&log))
 		harness.Eval(t, b, "ok", "sys:suspend(global_name_server)") // so that the mark has to wait
 		require.NoError(t, g.Connect(harness.Context(t), b.Name()))
 		harness.Eval(t, b, "true", `Caller = self(), register(filler, spawn(fun() ->
@@ -96,27 +100,57 @@ func TestPeerAtItsProcessLimitIsMarkedOnceItHasRoom(t *testing.T) {
 	})
 }
 
+// visit connects a node to the seed. Once two Go nodes have dialed it, it evaluates work, and disconnects from the seed.
+func visit(t *testing.T, seed, b *beam.Node, work string) {
+	t.Helper()
+	joinThrough(t, seed, b)
+	harness.EvalWithin(t, b, "3", "length(nodes(connected))")
+	// While the two globals are still exchanging their names, their messages would connect the nodes again.
+	harness.EvalWithin(t, b, "[{ok,[]},{ok,[]}]",
+		"erpc:multicall([node(), '%s'], fun() -> global:sync(), ets:tab2list(global_locks) end)", seed.Name())
+	harness.Eval(t, b, "true", "%s, disconnect_node('%s')", work, seed.Name())
+}
+
 func TestNodeThatHasOnlyVisitedIsReportedDown(t *testing.T) {
 	harness.BothWays(t, func(t *testing.T, c *harness.Cluster) {
 		seed, visitor, caller := c.Beam("seed"), c.Beam("visitor"), c.Beam("caller")
 		c.GoNode("go1", seededWith(seed, 0))
 		c.GoNode("go2", seededWith(seed, 0))
 		awaitWatchers(t, seed, 2)
-		visit := func(b *beam.Node, work string) {
-			joinThrough(t, seed, b)
-			harness.EvalWithin(t, b, "3", "length(nodes(connected))")
-			// While the two globals are still exchanging their names, their messages would connect the nodes again.
-			harness.EvalWithin(t, b, "[{ok,[]},{ok,[]}]",
-				"erpc:multicall([node(), '%s'], fun() -> global:sync(), ets:tab2list(global_locks) end)", seed.Name())
-			harness.Eval(t, b, "true", "%s, disconnect_node('%s')", work, seed.Name())
-		}
-		visit(caller, "gen_server:call({cluster_events, 'go1@127.0.0.1'}, members), gen_server:call({cluster_events, 'go2@127.0.0.1'}, members)")
-		visit(visitor, "ok")
+		visit(t, seed, caller, "[gen_server:call({cluster_events, Go}, members) || Go <- ['go1@127.0.0.1', 'go2@127.0.0.1']]")
+		visit(t, seed, visitor, "ok")
 		harness.EvalWithin(t, visitor, "[]", "nodes(connected)")
 		harness.Eval(t, caller, "2", "length(nodes(connected))")
 
 		joinThrough(t, seed, visitor)
 		harness.EvalWithin(t, visitor, "3", "length(nodes(connected))")
+	})
+}
+
+func TestNodeThatGlobalDisconnectsIsNoVisitor(t *testing.T) {
+	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
+		if c.Release == "23" {
+			t.Skip("OTP 23 lacks prevent_overlapping_partitions")
+		}
+		seed, member, rejected := c.Beam("seed"), c.Beam("member"), c.Beam("rejected")
+		harness.Eval(t, member, "ok", "net_kernel:allow(['%s', 'go@127.0.0.1'])", seed.Name())
+		joinThrough(t, seed, member)
+		var log harness.SyncBuffer
+		g := c.GoNode("go", seededWith(seed, 0), debugTo(&log))
+		awaitPeers(t, g, seed, member)
+		awaitWatchers(t, seed, 1)
+
+		harness.Eval(t, member, "ok", "sys:suspend(net_kernel)") // until the Go node has seen the newcomer
+		joinThrough(t, seed, rejected)
+		awaitPeers(t, g, seed, member, rejected)
+		harness.Eval(t, member, "ok", "sys:resume(net_kernel)")
+		harness.EvalWithin(t, rejected, "[]", "nodes()")
+		harness.Eventually(t, "the Go node has found the cause", func() bool {
+			joinThrough(t, seed, member) // global may have separated these two as well
+			return strings.Contains(log.String(), "a node that has left can't join again")
+		})
+		_, isConnected := g.Peer(rejected.Name())
+		require.True(t, isConnected)
 	})
 }
 

@@ -13,11 +13,15 @@ import (
 // This file finds the nodes that have only visited the cluster: they connected to a member, did some work, and disconnected again.
 // The local node has dialed them meanwhile, and would stay connected for as long as they run.
 //
-// The watched peer also loses a new member when it shuts down itself, or when the network fails. So a node has left only if it is
-// connected to no Erlang node, although the watched peer is running, can be reached, and still has its other members.
+// The watched peer also loses a new member when it shuts down itself, when the network fails, or when global disconnects a node that
+// can't connect to every member. So a node has left only if it is connected to no Erlang node, although it could join again, and the
+// watched peer is running and still has its other members.
 
 // settleTime is how long global may take to close a node's other connections, and a shutdown to begin.
 const settleTime = 2 * time.Second
+
+// maxChecks limits the members that check their way to a node at the same time.
+const maxChecks = 8
 
 // followDepartures starts to confirm the departures of the connected Erlang nodes. Other nodes can't show that they have left. The caller
 // must hold the lock.
@@ -41,10 +45,20 @@ func (m *Mesh) confirmDeparture(ctx context.Context, p, from *peer) {
 		}
 		isSplit = m.isSplit(from)
 	}
-	ctx, cancel := context.WithTimeout(ctx, 3*m.cfg.Timeout) // for three calls
+	ctx, cancel := context.WithTimeout(ctx, 3*m.cfg.Timeout) // for three steps
 	defer cancel()
-	if m.isAlone(ctx, p) && m.canReach(ctx, p, from) && m.isRunning(ctx, from) && m.isApart(p, from) {
+	if m.isAlone(ctx, p) && m.couldJoin(ctx, p, from) && m.isRunning(ctx, from) && m.isApart(p, from) {
 		m.cfg.Left(p.name)
+	}
+}
+
+// readmitVisitors is called with the current node list of an Erlang peer. A visitor in it has joined again, maybe while no peer was
+// watched. The caller must hold the lock.
+func (m *Mesh) readmitVisitors(members []etf.Atom) {
+	for _, node := range members {
+		if m.cfg.WasVisit(string(node)) {
+			m.cfg.Joined(string(node))
+		}
 	}
 }
 
@@ -76,10 +90,32 @@ func (m *Mesh) isAlone(ctx context.Context, p *peer) bool {
 	})
 }
 
-// canReach reports whether p can reach the port of another peer.
-func (m *Mesh) canReach(ctx context.Context, p, other *peer) bool {
-	failure, err := evaluate.Reach(ctx, m.callOn(p.name), other.name, m.cfg.Timeout)
-	return err == nil && failure == evaluate.Failure{}
+// couldJoin reports whether p and each Erlang member in the group of another peer could connect to each other.
+func (m *Mesh) couldJoin(ctx context.Context, p, other *peer) bool {
+	m.mu.Lock()
+	members := slices.DeleteFunc(slices.Clone(m.peers.all), func(member *peer) bool {
+		return !member.isErlang || !other.lists(etf.Atom(member.name))
+	})
+	m.mu.Unlock()
+
+	ctx, fail := context.WithCancel(ctx)
+	defer fail()
+	pace.Each(len(members), maxChecks, func(i int) {
+		if !m.couldDial(ctx, p, members[i]) || !m.couldDial(ctx, members[i], p) {
+			fail()
+		}
+	})
+	return ctx.Err() == nil
+}
+
+// couldDial reports whether p allows another peer, and can reach its port.
+func (m *Mesh) couldDial(ctx context.Context, p, other *peer) (could bool) {
+	inputs := map[string]any{"Target": etf.Atom(other.name), "Limit": m.cfg.Timeout.Milliseconds()}
+	err := evaluate.Program{Files: programs, Name: "dialable.erl"}.Run(ctx, m.callOn(p.name), inputs, &could)
+	if err == nil && !could {
+		m.cfg.Logger.Debug("a node that has left can't join again", "peer", p.name, "unreachable", other.name)
+	}
+	return err == nil && could
 }
 
 // isRunning reports whether p responds, and isn't shutting down.
