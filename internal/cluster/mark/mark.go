@@ -4,13 +4,12 @@
 // the handshake; see [gonode/dist.Flags.IsMember]. An Erlang node doesn't keep those flags, so such a Go node leaves a mark on each of
 // its Erlang peers: a waiting process with the name gonode_member:NODE.
 //
-// Programs read the marks with members.erl of package evaluate, and so does [Reveal]. The Erlang library has gonode_events_peers.
+// Programs read the marks with members.erl of package evaluate, and so does [List]. The Erlang library has gonode_events_peers.
 package mark
 
 import (
 	"context"
 	"embed"
-	"slices"
 
 	"gonode/etf"
 	"gonode/internal/otp/evaluate"
@@ -27,20 +26,8 @@ func Set(ctx context.Context, call evaluate.Call, self string) error {
 	return evaluate.Program{Files: programs, Name: "mark.erl"}.Run(ctx, call, inputs, nil)
 }
 
-// Reveal moves the Go members from an Erlang node's hidden peers to its visible ones. call must reach that node. If it fails, the lists
-// are returned as they are.
-func Reveal(ctx context.Context, call evaluate.Call, visible, hidden []string) (members, others []string, err error) {
-	var marked []string
-	if err := (evaluate.Program{Files: programs, Name: "marked.erl"}).Run(ctx, call, nil, &marked); err != nil {
-		return visible, hidden, err
-	}
-	members = slices.Clone(visible)
-	for _, name := range hidden {
-		if slices.Contains(marked, name) {
-			members = append(members, name)
-		} else {
-			others = append(others, name)
-		}
-	}
-	return members, others, nil
+// List returns the Go members among the hidden peers of the Erlang node that call reaches.
+func List(ctx context.Context, call evaluate.Call) (members []string, err error) {
+	err = evaluate.Program{Files: programs, Name: "marked.erl"}.Run(ctx, call, nil, &members)
+	return members, err
 }
