@@ -22,35 +22,66 @@ func TestCheckOfAliasGetsConfirmedIP(t *testing.T) {
 	c.dialed("shop@web", &OwnNameError{Name: "shop@job", IP: "192.0.2.2", Err: errDown}, now)
 
 	require.Equal(t, []string{"shop@web"}, c.tick(now.Add(time.Second)).dial)
-	d := c.targets["shop@web"].dial.facts
+	d := c.factsOf(c.targets["shop@web"])
 	require.Equal(t, "shop@job", d.OwnName)
 	require.Equal(t, "192.0.2.2", d.ConfirmedIP)
 }
 
 func TestDialRecordsTheAddressThatItHasSampled(t *testing.T) {
 	s := newScript()
-	c, now := s.core, s.epoch
 	listAt := func(address string) {
-		s.publish("srv", strategy.Set{Nodes: []strategy.Node{{Name: "a@one", Address: address, Basename: "*"}}}, now)
+		s.publish("srv", strategy.Set{Nodes: []strategy.Node{{Name: "a@one", Address: address, Basename: "*"}}}, s.epoch)
 	}
-	nextDial := func() *Dial {
-		c.dialed("a@one", errDown, now)
-		now = now.Add(time.Minute)
-		require.Equal(t, []string{"a@one"}, c.tick(now).dial)
-		return c.targets["a@one"].dial.facts
-	}
+	facts := func() *Dial { return s.core.factsOf(s.core.targets["a@one"]) }
 	listAt("one:9100")
-	require.True(t, nextDial().MaySample)
+	facts().recordSample()
 
-	d := nextDial()
+	d := facts()
 	require.True(t, d.MaySample, "the first dial has taken no sample")
 	d.HasSampled = true
 	listAt("one:9200")
+	d.recordSample()
 
-	d = nextDial()
+	d = facts()
 	require.True(t, d.MaySample, "the address has changed during the last dial")
 	d.HasSampled = true
-	require.False(t, nextDial().MaySample)
+	d.recordSample()
+	require.False(t, facts().MaySample)
+}
+
+// Otherwise, Diagnose would wait for an address that the node has left, or probe a host that isn't the only one.
+func TestDiagnosisGetsCurrentFacts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		at := func(name, address string) strategy.Node {
+			return strategy.Node{Name: name, Address: address, Basename: "*"}
+		}
+		source, diagnoses := make(manualStrategy), make(chan *Dial, 1)
+		e := New(Config{
+			Self:    "self@h",
+			Sources: strategy.Sources(source),
+			Connect: func(ctx context.Context, d *Dial) error {
+				if d.Address != "one:9100" {
+					<-ctx.Done()
+					return errDown
+				}
+				source <- strategy.Set{Nodes: []strategy.Node{at("a@one", "one:9200"), at("a@two", "two:9100")}}
+				time.Sleep(time.Second)
+				return errDown
+			},
+			Diagnose: func(ctx context.Context, d *Dial, failure error) error {
+				select {
+				case diagnoses <- d:
+				case <-ctx.Done():
+				}
+				return failure
+			},
+		})
+		go e.Run(t.Context()) // exits when the test ends
+		source <- strategy.Set{Nodes: []strategy.Node{at("a@one", "one:9100")}}
+		d := <-diagnoses
+		require.Equal(t, "one:9200", d.Address)
+		require.False(t, d.MaySample)
+	})
 }
 
 // A handshake under an alias would interfere with the connection that has come up during the look.
