@@ -77,29 +77,30 @@ func TestWebhookNamesProxyThatRefuses(t *testing.T) {
 		"https://hook.test": "the HTTP proxy returned 403 Forbidden",
 		"http://hook.test":  "the webhook or the HTTP proxy returned 403 Forbidden",
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		log := logOfFailedPost(t, address, func(t *testing.T, transport *http.Transport) {
 			network := make(pipes)
 			proxy := &http.Server{Handler: &receiver{codes: []int{http.StatusForbidden}}}
 			go proxy.Serve(network) // exits when the proxy is closed
-			defer proxy.Close()
-			log := logOfFailedPost(t, address, func(transport *http.Transport) {
-				transport.Proxy = http.ProxyURL(&url.URL{Scheme: "http", Host: "proxy.test"})
-				transport.DialContext = network.dial
-			})
-			require.Contains(t, log, `"`+want)
+			t.Cleanup(func() { proxy.Close() })
+			transport.Proxy = http.ProxyURL(&url.URL{Scheme: "http", Host: "proxy.test"})
+			transport.DialContext = network.dial
 		})
+		require.Contains(t, log, `"`+want)
 	}
 }
 
-// logOfFailedPost sends an event to a webhook that must fail, and returns the log. It runs in a synctest bubble.
-func logOfFailedPost(t *testing.T, address string, configure func(*http.Transport)) string {
+// logOfFailedPost sends an event to a webhook that must fail, and returns the log. It calls configure in a synctest bubble.
+func logOfFailedPost(t *testing.T, address string, configure func(*testing.T, *http.Transport)) (log string) {
 	t.Helper()
-	r := runHooks(t, t.Context(), Hook{URL: address})
-	configure(r.hooks[0].client.Transport.(*http.Transport))
-	r.hub.Publish(events.NodeUp{Node: "a@h"})
-	time.Sleep(time.Minute) // for the retries
-	require.EqualValues(t, 1, r.finish(t)[0].Failed)
-	return r.log.String()
+	synctest.Test(t, func(t *testing.T) {
+		r := runHooks(t, t.Context(), Hook{URL: address})
+		configure(t, r.hooks[0].client.Transport.(*http.Transport))
+		r.hub.Publish(events.NodeUp{Node: "a@h"})
+		time.Sleep(time.Minute) // for the retries
+		require.EqualValues(t, 1, r.finish(t)[0].Failed)
+		log = r.log.String()
+	})
+	return log
 }
 
 // The expected signature comes from openssl dgst -sha256 -hmac.
@@ -130,16 +131,14 @@ func TestWebhookDoesNotRetryPermanentFailure(t *testing.T) {
 }
 
 func TestWebhookConnectionErrorOmitsPath(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		log := logOfFailedPost(t, "http://hook.test/secret-path", func(transport *http.Transport) {
-			transport.Proxy = nil
-			transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
-				return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
-			}
-		})
-		require.Contains(t, log, "refused")
-		require.NotContains(t, log, "secret-path")
+	log := logOfFailedPost(t, "http://hook.test/secret-path", func(_ *testing.T, transport *http.Transport) {
+		transport.Proxy = nil
+		transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
+			return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
+		}
 	})
+	require.Contains(t, log, "refused")
+	require.NotContains(t, log, "secret-path")
 }
 
 // pipes is a listener based on net.Pipe, for servers in a synctest bubble.
