@@ -43,7 +43,7 @@ func TestAwaitClusterNeedsNoGoNodeWithoutDistributionOrBesideMember(t *testing.T
 }
 
 func TestBootstrapExpectCountsOnlySameApplication(t *testing.T) {
-	harness.NewestRelease(t, func(t *testing.T, cluster *harness.Cluster) {
+	harness.EachRelease(t, func(t *testing.T, cluster *harness.Cluster) {
 		c := newAwaiting(cluster)
 		c.GoNode("go", forming(named("web", "a", "b", "joiner")...))
 		harness.Eval(t, c.start("web", "#{basename => go}"), "ok", "gonode_booter:await(web, infinity)")
@@ -76,7 +76,7 @@ func TestFirstRolloutJoinsMembersThatNeverWaited(t *testing.T) {
 
 // A node that has joined only another application isn't first while a listed node refuses the Go node.
 func TestOtherApplicationDoesNotHideRefusingMember(t *testing.T) {
-	harness.NewestRelease(t, func(t *testing.T, cluster *harness.Cluster) {
+	harness.EachRelease(t, func(t *testing.T, cluster *harness.Cluster) {
 		c := newAwaiting(cluster)
 		c.GoNode("go", harness.Quietly, forming(named("web", "old", "new")...))
 		harness.Eval(t, c.start("web", "#{basename => go}"), "ok", "gonode_booter:await(web, infinity)")
@@ -172,7 +172,7 @@ func TestBlockedNodeLetsItsPeersJoinMember(t *testing.T) {
 
 // A new worker runs the application without waiting. It doesn't pass for the cluster while the only member is paused.
 func TestWorkerDoesNotPassForPausedMember(t *testing.T) {
-	harness.NewestRelease(t, func(t *testing.T, cluster *harness.Cluster) {
+	harness.EachRelease(t, func(t *testing.T, cluster *harness.Cluster) {
 		c := newAwaiting(cluster)
 		c.GoNode("go", harness.Quietly, forming(named("member", "worker", "new")...))
 		member := c.start("member", "#{basename => go}")

@@ -69,7 +69,7 @@ func TestAwaitClusterTellsFirstAndJoinedFromKeptOut(t *testing.T) {
 
 // Each of two Go nodes has so far found only one of two booting nodes, and wouldn't look again for an hour.
 func TestAwaitClusterLooksForOtherNodesBeforeItIsFirst(t *testing.T) {
-	harness.NewestRelease(t, func(t *testing.T, cluster *harness.Cluster) {
+	harness.EachRelease(t, func(t *testing.T, cluster *harness.Cluster) {
 		c := newAwaiting(cluster)
 		const options = "#{nodes => ['go_a@127.0.0.1', 'go_b@127.0.0.1']}"
 		nodes := []*beam.Node{c.start("a", options), c.start("b", options)}
@@ -119,7 +119,7 @@ func TestAwaitClusterNamesSilentMember(t *testing.T) {
 
 // The last member's application takes long to stop. Its successor must not start a second singleton meanwhile.
 func TestAwaitClusterWaitsUntilLastMemberHasStopped(t *testing.T) {
-	harness.NewestRelease(t, func(t *testing.T, cluster *harness.Cluster) {
+	harness.EachRelease(t, func(t *testing.T, cluster *harness.Cluster) {
 		c := newAwaiting(cluster)
 		old := c.start("old", "#{basename => go}")
 		c.GoNode("go", forming(named("old", "new")...))

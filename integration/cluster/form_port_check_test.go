@@ -81,7 +81,7 @@ func TestProbeRevealsRefusedCertificateDespiteAllowList(t *testing.T) {
 }
 
 func TestProbeBeginsNoHandshakeWithNodeWhoseListLacksIt(t *testing.T) {
-	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		ca := newTwoAuthorities(t, c)
 		a, b := c.Beam("a", harness.MutualTLS(ca.old, ca.oldCert)), c.Beam("b", harness.MutualTLS(ca.old, ca.oldCert))
 		b.Eval(t, "net_kernel:allow(['go@127.0.0.1'])")
@@ -94,7 +94,7 @@ func TestProbeBeginsNoHandshakeWithNodeWhoseListLacksIt(t *testing.T) {
 
 // A node that can't make half a handshake with itself may be at fault, rather than its release.
 func TestProbeFailsIfNodeRefusesItsOwnCertificateToo(t *testing.T) {
-	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		ca := newTwoAuthorities(t, c)
 		a := c.Beam("a", harness.MutualTLS(ca.old, ca.newCert))
 		c.Beam("b", harness.MutualTLS(ca.old, ca.oldCert))
@@ -128,7 +128,7 @@ func TestProbeFailsForHostNameOfWrongKind(t *testing.T) {
 
 func TestProbeFindsIPv6NodesWhateverTheirModuleIsCalled(t *testing.T) {
 	needs.IPv6(t)
-	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		g := c.GoNode("go", func(cfg *node.Config) { cfg.Name, cfg.Hidden = "go@::1", true })
 		repeated := "-proto_dist inet6_tcp"
 		if c.Release >= "27" { // OTP 25 ignores a flag that is given twice, and so can't listen on this address
@@ -162,7 +162,7 @@ func TestFormReportsPairBehindBrokenProxy(t *testing.T) {
 		silent:                       func(conn net.Conn) { io.Copy(io.Discard, conn) },
 	} {
 		t.Run(reason, func(t *testing.T) {
-			harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
+			harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 				proxy := startProxy(t, serve)
 				var listed []strategy.Node
 				for name, peer := range map[string]string{"a": "b", "b": "a"} {

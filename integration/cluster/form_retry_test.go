@@ -99,7 +99,7 @@ func awaitManyRetries(t *testing.T, g *node.Node) {
 
 // A member that has run out of ports fails every probe, in both directions. The reason names that member's fault.
 func TestFormNamesMemberThatIsOutOfPorts(t *testing.T) {
-	harness.NewestRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		members := []*beam.Node{c.Beam("a"), c.Beam("full", func(o *beam.Options) { o.Args = []string{"+Q", "1024"} })}
 		g := c.GoNode("g", forming(named("a", "full", "new")...), harness.Quietly)
 		awaitMesh(t, members)

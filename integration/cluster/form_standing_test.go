@@ -14,7 +14,7 @@ import (
 
 // Two Go nodes give fixed responses to the library's real code, on a node whose application is waiting.
 func TestStandingCombinesResponsesOfGoNodes(t *testing.T) {
-	harness.NewestRelease(t, func(t *testing.T, cluster *harness.Cluster) {
+	harness.EachRelease(t, func(t *testing.T, cluster *harness.Cluster) {
 		c := newAwaiting(cluster)
 		b := c.Beam("a", c.library)
 		b.Eval(t, "gonode_events_stage:record(waiting, gonode_events, {ok, shop})")
@@ -74,7 +74,7 @@ func standing(state form.StandingState, peers []etf.Atom, holdups ...etf.Atom) e
 
 // Neither the new node nor its Go node knows of the member, so only bootstrap_expect can prevent a second cluster.
 func TestBootstrapExpectHoldsNodeThatIsCutOffWithItsGoNode(t *testing.T) {
-	harness.NewestRelease(t, func(t *testing.T, cluster *harness.Cluster) {
+	harness.EachRelease(t, func(t *testing.T, cluster *harness.Cluster) {
 		c := newAwaiting(cluster)
 		c.GoNode("near", forming(named("member")...))
 		member := c.start("member", "#{basename => near}")

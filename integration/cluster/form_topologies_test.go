@@ -14,7 +14,7 @@ import (
 // A node of a topology that is only watched has called a member. A new node joins anyway, and a node that Erlang keeps out
 // of the mesh is named.
 func TestFormContinuesAfterCallFromAnotherTopology(t *testing.T) {
-	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
 		old, jobs, added := c.Beam("old"), c.Beam("jobs"), c.Beam("added")
 		loner := c.Beam("loner", func(o *beam.Options) { o.Args = []string{"-connect_all", "false"} })
 		harness.EvalWithin(t, jobs, "pong", "net_adm:ping('%s')", old.Name())

@@ -21,7 +21,7 @@ import (
 
 // The registry wouldn't be polled again for an hour, but the waiting node dials the Go node.
 func TestWaitingNodeIsFoundBeforeTheNextPoll(t *testing.T) {
-	harness.NewestRelease(t, func(t *testing.T, cluster *harness.Cluster) {
+	harness.EachRelease(t, func(t *testing.T, cluster *harness.Cluster) {
 		c := newAwaiting(cluster)
 		var isPolled atomic.Bool
 		registry := &strategy.Poll{Interval: time.Hour, Ask: func(context.Context) (strategy.Set, error) {

@@ -9,7 +9,7 @@ import (
 
 // A node that can't connect to one member must stay out. If its Mnesia dialed the other one, global would disconnect the two members.
 func TestMnesiaAfterAwaitClusterDisconnectsNoMemberBesideBlockedPair(t *testing.T) {
-	harness.NewestRelease(t, func(t *testing.T, cluster *harness.Cluster) {
+	harness.EachRelease(t, func(t *testing.T, cluster *harness.Cluster) {
 		const boot = `spawn(fun() -> gonode_booter:boot(shop, fun() ->
 			ok = gonode_events:await_cluster(infinity),
 			ok = mnesia:start(),
