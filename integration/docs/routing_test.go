@@ -20,11 +20,12 @@ import (
 func TestRoutingDocQuotesExample(t *testing.T) {
 	page := harness.ReadFile(t, "docs/routing.md")
 	oneLine := func(code string) string { return strings.Join(strings.Fields(code), " ") }
-	for language, file := range map[string]string{"elixir": "shop.ex", "erlang": "shop_ready.erl"} {
+	read := func(file string) string { return oneLine(harness.ReadFile(t, "examples/gateway/"+file)) }
+	for language, source := range map[string]string{"elixir": read("shop.ex"), "erlang": read("shop.erl") + read("shop_ready.erl")} {
 		quoted := strings.Join(manual.Blocks(page, language), "\n\n")
 		require.NotEmpty(t, quoted)
 		for paragraph := range strings.SplitSeq(quoted, "\n\n") {
-			require.Contains(t, oneLine(harness.ReadFile(t, "examples/gateway/"+file)), oneLine(paragraph))
+			require.Contains(t, source, oneLine(paragraph))
 		}
 	}
 }
