@@ -89,7 +89,7 @@ func TestDiscoverNotesAssumedNames(t *testing.T) {
 	require.Contains(t, notes("--epmd-port", strconv.Itoa(freeport.Get())),
 		"topology dns can't list the nodes on host 127.0.0.1: epmd")
 	require.Contains(t, notes("-O", "type=SRV", "-O", "use_port=true"),
-		"topology dns only assumes the name node@one.test: the node at one.test:9100 reports its name when it is connected")
+		"topology dns only assumes the name gonode@one.test: the node at one.test:9100 reports its name when it is connected")
 	require.NotContains(t, notes("-O", "basename=shop"), "assumes")
 }
 

@@ -19,11 +19,11 @@ func TestSelfDefaultsToNameOfLocalNode(t *testing.T) {
 		s          Strategy
 		node, want string
 	}{
+		"guessed basename":      {Strategy{Queries: srv}, "go@h", "go@one.test=one.test:9100"},
+		"guess on the own host": {Strategy{Queries: srv}, "go@one.test", "go-9100@one.test=one.test:9100"},
 		"address family":        {Strategy{Queries: dualStack, oneFamily: true}, "go@fd00::9", "app@fd00::1"},
-		"Self takes precedence": {Strategy{Queries: dualStack, oneFamily: true, Self: "go@10.1.0.9"}, "go@fd00::9", "app@10.1.0.1"},
-		"no node":               {Strategy{Queries: dualStack, oneFamily: true}, "", "app@10.1.0.1"},
-		"a guess with a port isn't the name of a replica": {Strategy{Queries: srv}, "go@h", "node@one.test=one.test:9100"},
-		"a guess with a port isn't the local node":        {Strategy{Queries: srv}, "node@one.test", "node-9100@one.test=one.test:9100"},
+		"Self takes precedence": {Strategy{Queries: srv, Self: "other@h"}, "go@h", "other@one.test=one.test:9100"},
+		"no node":               {Strategy{Queries: srv}, "", "node@one.test=one.test:9100"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := c.s
