@@ -11,6 +11,7 @@ import (
 
 	"gonode/dist"
 	"gonode/etf"
+	"gonode/events"
 	"gonode/integration/beam"
 	"gonode/integration/harness"
 	"gonode/node"
@@ -188,5 +189,34 @@ func TestForeignNodeIsFoundWhileHiddenNodesComeAndGo(t *testing.T) {
 			_, isFound := g.Peer(foreign.Name())
 			return isFound
 		})
+	})
+}
+
+// A node that global introduces doesn't greet the seed. If it was held back like the foreign node, both would be listed together, in
+// the order of their names.
+func TestErlangNodeThatJoinsThroughAnotherMemberIsNotHeldBack(t *testing.T) {
+	harness.EachRelease(t, func(t *testing.T, c *harness.Cluster) {
+		seed, member, newcomer := c.Beam("seed"), c.Beam("member"), c.Beam("newcomer")
+		joinThrough(t, seed, member)
+		g := c.GoNode("go", seededWith(seed, time.Hour))
+		awaitPeers(t, g, seed, member)
+		awaitWatchers(t, seed, 1)
+		decisions := g.Events().Subscribe(harness.Context(t), events.Discovery())
+
+		harness.Eval(t, seed, "suspended", `[Watcher] = %s, Caller = self(),
+			register(holder, spawn(fun() -> erlang:suspend_process(Watcher), Caller ! suspended, receive resume -> ok end end)),
+			receive suspended -> suspended end`, watchers)
+		harness.Connect(t, c.GoNode("foreign", foreignStandIn), seed)
+		joinThrough(t, member, newcomer)
+		harness.EvalWithin(t, seed, "3", "length(nodes())")
+		harness.Eval(t, seed, "resume", "holder ! resume")
+
+		for event := range decisions.All() {
+			if d, ok := event.(events.Decision); ok && d.Kind == events.KindWanted && d.Node != seed.Name() && d.Node != member.Name() {
+				require.Equal(t, newcomer.Name(), d.Node)
+				return
+			}
+		}
+		require.Fail(t, "the mesh has listed neither node")
 	})
 }

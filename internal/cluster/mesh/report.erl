@@ -7,7 +7,8 @@
 %% Uses:    greeted.erl - Greeted
 %% Uses:    members.erl - Members
 %% Result:  ok
-%% Cost:    One waiting process, which sends at most 100 messages a second.
+%% Cost:    One waiting process, which sends at most 100 messages a second. A new node that
+%%          doesn't greet global costs up to a dozen calls to it.
 
 %% A new node's mark or greeting follows its connection, but no message announces either. So for this
 %% many milliseconds after a change, the program looks again at doubling intervals.
@@ -34,14 +35,27 @@ DiscardChanges = fun DiscardChanges() ->
     end
 end,
 
+%% Returns those of the nodes that global has no dealings with. An Erlang node greets global, unless
+%% another member has introduced it, in which case global knows it.
+Strangers = fun(Nodes) ->
+    case Nodes -- Greeted() of
+        [] ->
+            [];
+        Silent ->
+            try Silent -- gen_server:call(global_name_server, get_known, 100)
+            catch exit:_ -> Silent
+            end
+    end
+end,
+
 %% A node in another language may be about to dial the Go node, and few of them survive a dial that
-%% crosses their own. So a new visible node is held back until it greets global, or has settled.
+%% crosses their own. So a new visible node is held back while it is a stranger, until it has settled.
 %% Held and the result map such nodes to the time until which they are held back.
 HoldBack = fun(New, Held) ->
     Until = erlang:monotonic_time(millisecond) + Settling,
     case New -- nodes(hidden) of
         [] -> #{};
-        Visible -> maps:from_list([{Node, maps:get(Node, Held, Until)} || Node <- Visible -- Greeted()])
+        Visible -> maps:from_list([{Node, maps:get(Node, Held, Until)} || Node <- Strangers(Visible)])
     end
 end,
 
