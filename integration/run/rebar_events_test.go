@@ -46,10 +46,10 @@ func TestRebar3ReleaseGetsEventsThroughTheReplacementOfItsGoNode(t *testing.T) {
 		web.Kill()
 		shop.Prints("nodedown web@")
 
-		require.Equal(t, []string{"nodeup web", "nodeup jobs", "nodedown jobs", "nodeup cache", "nodedown web"},
+		require.Equal(t, []string{"nodeup shop", "nodeup web", "nodeup jobs", "nodedown jobs", "nodeup cache", "nodedown web"},
 			regexp.MustCompile(`node(up|down) \w+`).FindAllString(shop.Stdout.String(), -1))
-		shop.eval(`{["cache@127.0.0.1"], ["gonode@127.0.0.2"]} =
-			{[atom_to_list(N) || N <- gonode_events:members()], [atom_to_list(N) || N <- gonode_events:sources()]}`)
+		shop.eval(`{["cache@127.0.0.1", "shop@127.0.0.1"], ["gonode@127.0.0.2"]} =
+			{[atom_to_list(N) || N <- lists:sort(gonode_events:members())], [atom_to_list(N) || N <- gonode_events:sources()]}`)
 	})
 }
 
