@@ -10,6 +10,7 @@ package mark
 import (
 	"context"
 	"embed"
+	"slices"
 
 	"gonode/etf"
 	"gonode/internal/otp/evaluate"
@@ -30,4 +31,22 @@ func Set(ctx context.Context, call evaluate.Call, self string) error {
 func List(ctx context.Context, call evaluate.Call) (members []string, err error) {
 	err = evaluate.Program{Files: programs, Name: "marked.erl"}.Run(ctx, call, nil, &members)
 	return members, err
+}
+
+// Reveal moves the Go members from an Erlang node's hidden peers to its visible ones. If [List] fails, the peers in previous, which
+// were members the last time, stay members.
+func Reveal(ctx context.Context, call evaluate.Call, visible, hidden, previous []string) (members, others []string) {
+	marked, err := List(ctx, call)
+	if err != nil {
+		marked = previous
+	}
+	members = slices.Clone(visible)
+	for _, name := range hidden {
+		if slices.Contains(marked, name) {
+			members = append(members, name)
+		} else {
+			others = append(others, name)
+		}
+	}
+	return members, others
 }

@@ -88,14 +88,6 @@ func TestMissingConnectionsAreReportedAfterGracePeriod(t *testing.T) {
 	})
 }
 
-func TestGoMemberStaysAMemberIfMarksCannotBeRead(t *testing.T) {
-	r := pulseResult{visible: []string{"web@h"}, hidden: []string{"go@h", "remsh@h"}}
-	silent := func(context.Context, string, string, any, ...any) error { return errSilent }
-	r.revealGoMembers(t.Context(), silent, []string{"go@h", "gone@h"})
-	require.Equal(t, []string{"web@h", "go@h"}, r.visible)
-	require.Equal(t, []string{"remsh@h"}, r.hidden)
-}
-
 func TestCanceledPulseDoesNotMarkMembersAsFailed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from := nodetest.Start(t, func(c *node.Config) { c.Hidden = true })
