@@ -67,7 +67,7 @@ func (l *listing) isCurrentlyConfigured() bool {
 // needsHandover reports whether pruning has to wait for the new strategies if w is dropped.
 func (w want) needsHandover() bool { return w.inherited && isAuthoritative(w.Source) }
 
-// found is called when a source has started to list t, which it didn't list under any name.
+// found is called when a source starts to list t, and hasn't been listing it under another name.
 func (t *target) found(source string, basis strategy.Basis, now time.Time) {
 	if isAuthoritative(source) {
 		t.listing.foundBy(basis)
