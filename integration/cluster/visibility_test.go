@@ -145,9 +145,10 @@ func TestNodeThatGlobalDisconnectsIsNoVisitor(t *testing.T) {
 		joinThrough(t, seed, rejected)
 		awaitPeers(t, g, seed, member, rejected)
 		harness.Eval(t, member, "ok", "sys:resume(net_kernel)")
-		harness.EvalWithin(t, rejected, "[]", "nodes()")
+		harness.EvalWithin(t, seed, "true", "length(nodes()) < 2")
 		harness.Eventually(t, "the Go node has found the cause", func() bool {
-			joinThrough(t, seed, member) // global may have separated these two as well
+			// global may have thrown out the member too, or instead. In the second case, this makes it choose again.
+			joinThrough(t, seed, member)
 			return strings.Contains(log.String(), "a node that has left can't join again")
 		})
 		_, isConnected := g.Peer(rejected.Name())
