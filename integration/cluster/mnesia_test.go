@@ -19,15 +19,17 @@ func TestMnesiaAfterAwaitClusterDisconnectsNoMemberBesideBlockedPair(t *testing.
 		const replicas = "mnesia:system_info(is_running) =:= yes andalso length(mnesia:system_info(running_db_nodes))"
 		c := newAwaiting(cluster)
 		members := []*beam.Node{c.start("a", "#{basename => go}"), c.start("b", "#{basename => go}")}
-		c.GoNode("go", harness.Quietly, forming(named("a", "b", "new")...))
+		former := c.GoNode("go", harness.Quietly, forming(named("a", "b", "new")...))
 		for _, b := range members {
 			b.Eval(t, boot)
 			harness.EvalWithin(t, b, "true", "lists:keymember(shop, 1, application:which_applications())")
 			recordDowns(t, b)
 		}
 
-		blocked := c.Beam("new", c.library, func(o *beam.Options) { o.Args = append(o.Args, "-setcookie", "b@127.0.0.1", "wrong") })
-		blocked.Eval(t, "{ok, Server} = gonode_events:start_link(#{basename => go}), unlink(Server)")
+		harness.Shutdown(t, former) // until the new node has its wrong cookie, for which OTP 23 has no flag
+		blocked := c.start("new", "#{basename => go}")
+		harness.Eval(t, blocked, "true", "erlang:set_cookie('b@127.0.0.1', wrong)")
+		c.GoNode("go", harness.Quietly, forming(named("a", "b", "new")...))
 		blocked.Eval(t, boot)
 		requireHoldup(t, blocked, "{waiting_for,['b@127.0.0.1']}")
 		requireSteady(t, members)
