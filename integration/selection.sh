@@ -25,10 +25,17 @@ basic_tests=(
   ./integration/cluster:TestAwaitClusterLooksForOtherNodesBeforeItIsFirst
 )
 
-# These unit tests simulate large clusters in one goroutine. `make test` leaves them to `make test-ci`, which runs them without the
-# race detector.
+# These unit tests simulate large clusters, or fill a node's memory. `make test` leaves them to `make test-ci`, which runs them without the
+# race detector, because that makes them up to ten times slower.
 large_tests=(
+  ./node:TestAcceptedDownloadsFinishWhenMemoryIsScarce
+  ./node:TestNumberOfQueuedCastsIsNotLimited
+  ./node:TestStalledIteratorsDoNotSlowAReader
+  ./node:TestStalledIteratorsStayWithinTheirLimit
+  ./node:TestStreamsGiveWayToFullQueues
+  ./internal/cluster/engine:TestClusterConverges
   ./internal/cluster/engine:TestDialsAreBatchedWhenManyNodesAreDown
+  ./internal/cluster/engine:TestUnlistedNodesAreEventuallyForgotten
   ./internal/cluster/engine:TestUnresponsiveAddressesDoNotStarveOtherNodes
   ./internal/cluster/form:TestLargeDistantClusterStartsAtOnce
   ./internal/cluster/form:TestRollingDeploymentAcrossRegions
@@ -45,7 +52,8 @@ concurrent=(
   ./strategy/{dns,epmd,gossip}
 )
 
-# CI must finish in 15 minutes, so it leaves these tests to `make test-all`.
+# CI must finish in 15 minutes on two cores, so it leaves these tests to `make test-all`. A test belongs here if it takes more than
+# about four seconds of CPU time, or waits for half a minute, unless no other test covers its feature.
 slow_tests=(
   # Long stories and random faults
   ./integration/cluster:TestEndurance
@@ -56,6 +64,10 @@ slow_tests=(
   ./integration/protocol:TestGlobalNamesHaveOneOwnerAfterFaults
   ./integration/serve:TestTypespecsAreCorrectForRandomSignatures
   # Long outages
+  ./integration/cluster:TestFormReconnectsAfterMachineFailure
+  ./integration/cluster:TestGonodeEventsOverrulesOnlyASilentGoNode
+  ./integration/inspect:TestCommonElixirWaitsAreExplained
+  ./integration/inspect:TestDashboardKeepsCountingRestarts
   ./integration/cluster:TestFormHealsBeyondPromisedDistance
   ./integration/cluster:TestFormJoinsNodeOnceItIsAllowed
   ./integration/cluster:TestFormSurvivesLostNodeList
@@ -71,16 +83,41 @@ slow_tests=(
   ./integration/serve:TestLargeTransfersStayWithinMemoryLimit
   ./integration/serve:TestQueuesStreamsAndRequestsShareMemoryLimit
   # Loads that need the whole machine
+  ./integration/inspect:TestEndingOfBusyNode
+  ./integration/inspect:TestFloodedConnectionIsReported
+  ./integration/inspect:TestOpenAndDoctorCommandsReportAllFaults
+  ./integration/inspect:TestStuckAndSlowGoServicesAreReported
+  ./integration/serve:TestClientLosesNoCallsDuringRollingRestarts
+  ./integration/serve:TestClientLosesNoCallsDuringUpgrade
+  ./integration/serve:TestSlowReaderDelaysOnlyItsOwnStream
   ./integration/serve:TestMillionCallsLeaveNothingBehind
   ./integration/serve:TestOverloadedServiceRecovers
+  # Special cases that start many nodes
+  ./integration/cluster:TestCommandsAndDaemonWorkWithForeignNode
+  ./integration/cluster:TestErlangNodeStaysReachableWhenEPMDChanges
+  ./integration/cluster:TestFollowingErrorHintsFixesCommonMistakes
+  ./integration/cluster:TestFormJoinsDespiteUnlistedNodeBehindFirewall
+  ./integration/cluster:TestFormKeepsClustersApartIfNodeNamesClash
+  ./integration/cluster:TestFormReconnectsWhileDNSIsDown
+  ./integration/inspect:TestDoctorExplainsClusterMisconfiguration
+  ./integration/inspect:TestSplitThatRestartHasHiddenIsReported
+  ./integration/inspect:TestSplitWithLateJoinersOnBothSidesIsRepaired
+  ./integration/inspect:TestSplitWithSideOfOnlyLateJoinersIsRepaired
+  ./integration/run:TestChildren
   # Many runs of other programs
   ./integration/bench:TestEveryWorkloadRunsWithEveryPeer
   ./integration/cluster:TestAlertsFireOncePerCause
+  ./integration/cluster:TestPostgresCancelsBlockedStatements
+  ./integration/docs:TestExamplesWithErlangNodesPass
   ./integration/docs:TestStepsInTestingDocWork
   ./integration/docs:TestSubscriberExamplesSurviveGoNodeRestart
-  ./integration/inspect:TestSplitWithSideOfOnlyLateJoinersIsRepaired
+  ./integration/page:TestDashboardFollowsRealCluster
+  ./integration/page:TestKeyboardNavigationAndSearch
   ./integration/page:TestLayoutFitsAllClusterAndScreenSizes
+  ./integration/page:TestOnlyMissingConnectionsAreDrawn
   ./integration/run:TestElixirAppCopesWithMisbehavingGoProgram
+  ./integration/run:TestMixExample
   ./integration/run:TestRebar3ReleaseGetsEventsThroughTheReplacementOfItsGoNode
   ./integration/run:TestReleaseUpgrade
+  ./integration/serve:TestStockExampleExUnitTestsPass
 )
