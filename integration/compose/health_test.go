@@ -3,6 +3,7 @@ package compose
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -53,6 +54,15 @@ func serversFrom(t *testing.T, s *stack, image string, lines ...string) []server
 		all[i] = server{s, fmt.Sprintf("%s-%d", s.project, i)}
 		all[i].start(t, line)
 	}
+	t.Cleanup(func() {
+		if !t.Failed() {
+			return
+		}
+		for _, v := range all {
+			out, err := exec.Command("docker", "logs", "--tail", "40", v.name).CombinedOutput()
+			t.Logf("%s printed (%v):\n%s", v.name, err, out)
+		}
+	})
 	return all
 }
 
@@ -132,7 +142,9 @@ func TestRabbitMQAlarmAndPartitionAreReported(t *testing.T) {
 		RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="-kernel net_ticktime 4" exec rabbitmq-server`, s.project)
 	nodes := servers(t, s, start, start)
 	const node = "rabbit@$HOSTNAME"
-	nodes[1].succeeds(t, "gonode call rabbit@$HOSTNAME rabbit is_booted --expect true")
+	for _, v := range nodes {
+		v.awaitBoot(t, node, "rabbit is_booted")
+	}
 	table := nodes[0].verifyRecipes(t, node)
 	nodes[0].requireFindings(t, node) // no problems
 
