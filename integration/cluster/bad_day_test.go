@@ -28,8 +28,7 @@ import (
 // in internal/cluster/engine/testdata check the rules for the log in simulated time.
 func TestBadDayReportsEachCauseOnce(t *testing.T) {
 	needs.Minutes(t)
-	needs.Erlang(t)
-	t.Parallel()
+	needs.Erlang(t) // not parallel, because its 27 clusters need the whole machine
 	prom := startPrometheus(t, "10s")
 	tests := map[string]func(*testing.T){
 		"callers time out": func(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 // node is killed the last subscriber receives nodedown. It compares both with net_kernel:monitor_nodes/2.
 func TestSubscriberCost(t *testing.T) {
 	needs.Cost(t)
-	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.OneReleaseAlone(t, func(t *testing.T, c *harness.Cluster) {
 		g := c.GoNode("go", harness.Quietly, func(cfg *node.Config) { cfg.Hidden = true })
 		for _, count := range []int{2000, 20_000} {
 			for i, server := range []string{"net_kernel", "{cluster_events, 'go@127.0.0.1'}"} {

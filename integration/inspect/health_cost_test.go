@@ -27,7 +27,7 @@ var (
 // TestDashboardCost measures how much CPU time and memory the monitored nodes spend on queries from gonode open.
 func TestDashboardCost(t *testing.T) {
 	needs.Cost(t)
-	harness.OneRelease(t, func(t *testing.T, c *harness.Cluster) {
+	harness.OneReleaseAlone(t, func(t *testing.T, c *harness.Cluster) {
 		require.NoError(t, harness.BuildCommand())
 		nodes := startMesh(c, *openNodes)
 		for _, n := range nodes {
